@@ -444,8 +444,9 @@ struct node_event_claims {
 
 struct node_event_point {
     enum {
-        NODE_POINT_MADE, /* answers the request .number of the workload .name */
-        NODE_POINT_STEP, /* whether restored data has been through the release step .number */
+        NODE_POINT_MADE,  /* answers the request .number of the workload .name */
+        NODE_POINT_STEP,  /* whether restored data has been through the release step .number */
+        NODE_POINT_FILES, /* the job that was to roll back the files of the app .name has ended */
     } kind;
     char name[NODE_NAME_MAX + 1];
     uint64_t number;

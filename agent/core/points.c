@@ -27,6 +27,20 @@ bool node_next_point_request(const struct node *node, size_t *at, struct point_r
     return false;
 }
 
+bool node_next_file_request(const struct node *node, size_t *at, struct file_request *request)
+{
+    while (*at < node->work.instance_count) {
+        const struct instance *instance = node->work.instances[(*at)++];
+        int64_t copy_time = file_rollback_find_due(&node->work, instance);
+
+        if (copy_time == 0)
+            continue;
+        *request = (struct file_request){instance->workload->app, instance->name, copy_time};
+        return true;
+    }
+    return false;
+}
+
 bool points_is_step_of(const char *process, const char *workload)
 {
     return text_starts_with(process, workload) &&
@@ -61,8 +75,10 @@ static bool takes_part(const struct peer *peer)
 }
 
 /* All nodes have their peers in the same order. */
-static bool makes_first_points(const struct flock *flock)
+bool node_is_first_present(const struct node *node)
 {
+    const struct flock *flock = &node->flock;
+
     for (size_t i = 0; i < flock->peer_count; i++)
         if (takes_part(&flock->peers[i]))
             return flock->peers[i].self;
@@ -73,7 +89,7 @@ enum first_point node_check_first_point(const struct node *node, const struct de
 {
     const struct desired *desired = node->desired;
 
-    if (!points_lack_first(&node->work, w) || !makes_first_points(&node->flock))
+    if (!points_lack_first(&node->work, w) || !node_is_first_present(node))
         return FIRST_POINT_NOT_HERE;
     if (!node->data.caught_up || (!w->cron && !work_ready(&node->work, w->name)))
         return FIRST_POINT_WAITS;
@@ -144,7 +160,9 @@ void points_take_event(struct work *work, const struct node_event_point *event)
     struct release *release = release_find(work, event->name);
 
     work->dirty = true;
-    if (release != NULL && event->kind == NODE_POINT_MADE)
+    if (event->kind == NODE_POINT_FILES)
+        file_rollback_end(work, event->name);
+    else if (release != NULL && event->kind == NODE_POINT_MADE)
         take_result(work, release, event);
     else if (release != NULL && event->on)
         release_set_done(work, release, event->number);

@@ -15,6 +15,13 @@ struct point_request { /* of a release step that is due on this node; the texts 
 /* Reads the next request, and advances *@at, which begins as 0. False: there is none. */
 bool node_next_point_request(const struct node *node, size_t *at, struct point_request *request);
 
+struct file_request { /* to restore a folder of this node after a failed update; likewise */
+    const char *app, *folder;
+    int64_t copy_time; /* Unix seconds */
+};
+
+bool node_next_file_request(const struct node *node, size_t *at, struct file_request *request);
+
 bool points_is_step_of(const char *process, const char *workload);
 
 enum first_point {
@@ -24,6 +31,14 @@ enum first_point {
 };
 
 enum first_point node_check_first_point(const struct node *node, const struct desired_workload *w);
+
+/* Whether this node is the one that does what the cluster needs only once, such as a first point.
+ */
+bool node_is_first_present(const struct node *node);
+
+/* The end of the open window for updates of images, in Unix seconds as @wall is; 0: none is open.
+ */
+int64_t node_find_image_window(const struct node *node, int64_t wall);
 
 bool node_has_stopped_app(const struct node *node, const char *app);
 

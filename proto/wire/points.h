@@ -8,7 +8,8 @@
  *   progress  {id}: answers {id, done, output}, and in the end result, or code and error
  *   cancel    {force}: kills the job, whose restore is then resumed. With force the app runs
  *   state     answers {job, hold, stopped, digest, lastError, keeps}; the first two are ids, or "".
- *             With takesFolders, which Covey 0.7 lacks, the order of a restore may name a folder
+ *             With takesFolders, which Covey 0.7 lacks, the order of a restore may name a folder.
+ *             fileRollback is {done, error, commit} for a job of the type POINTS_ROLL_BACK
  *
  * Only for root, and so for a job:
  *
@@ -22,6 +23,9 @@
  * time in milliseconds at which the release step has begun, or 0 if it will not. */
 #ifndef COVEY_WIRE_POINTS_H
 #define COVEY_WIRE_POINTS_H
+
+/* The type of the job that gives a folder its files from before a failed update. */
+#define POINTS_ROLL_BACK "roll-back"
 
 #define POINTS_STORED "stored"   /* the release step may begin */
 #define POINTS_TESTING "testing" /* the rest is a test of the point, which another job may end */

@@ -145,6 +145,8 @@ void process_publish(struct work *work, struct process *process)
 
     if (state != process->shown) {
         process->shown = state;
+        if (state == VALUE_READY)
+            file_rollback_note_ready(work, instance);
         work->endpoints_number += process->port_count > 0;
         if (process->machine.state == SUPERVISE_READY || state == VALUE_STARTING)
             process->reason[0] = '\0';

@@ -16,6 +16,7 @@
 #include "agent/core/work/shutdown.h"
 #include "agent/core/work/singletons.h"
 #include "agent/core/work/update/concern.h"
+#include "agent/core/work/update/file_rollback.h"
 #include "agent/core/work/update/update_copy.h"
 #include "agent/desired/cron.h"
 
@@ -143,6 +144,7 @@ struct instance {
     struct update_copy copy;
     struct update_dump dump;
     struct recreate_step step;
+    struct file_rollback file_rollback;
     uint64_t services; /* the workloads whose endpoints it has named, as in struct concern */
     uint64_t lease;    /* of a singleton, or of the one whose lease it shares; else 0 */
     struct cron cron;

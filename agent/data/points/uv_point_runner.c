@@ -69,6 +69,20 @@ static void on_note(void *context, struct agent_job *job, const char *line)
         job->is_optional = true;
 }
 
+static bool rolls_files_back(const struct agent_job *job)
+{
+    return job != NULL && text_equals(listing_text(job->spec.order, "type"), POINTS_ROLL_BACK);
+}
+
+/* After a failure, the previous release starts on the files as they are. */
+static void answer_file_request(const struct point_runner *runner, const struct agent_job *job)
+{
+    struct node_event event = {.type = NODE_POINT, .point.kind = NODE_POINT_FILES};
+
+    snprintf(event.point.name, sizeof event.point.name, "%s", job->subject);
+    queue_submit(runner->queue, &event);
+}
+
 static void on_ended(void *context, struct agent_job *job)
 {
     struct point_runner *runner = context;
@@ -84,6 +98,8 @@ static void on_ended(void *context, struct agent_job *job)
         journal_report(runner->journal, EFFECT_INFO, job->subject, "%s", event);
     answer_step(runner, job, job->err.text);
     job->spec.tag = 0;
+    if (rolls_files_back(job))
+        answer_file_request(runner, job);
     point_runner_wake(runner);
 }
 
@@ -144,6 +160,23 @@ static bool serve_release_steps(struct point_runner *runner)
     return waits;
 }
 
+static bool roll_files_back(struct point_runner *runner)
+{
+    struct file_request request;
+    bool waits = false;
+
+    for (size_t at = 0; node_next_file_request(runner->self->node, &at, &request);) {
+        waits = true;
+        if (hold_find(runner->data, request.app, true) == NULL)
+            (void)repeat_job(runner,
+                             json_pack("{s:s, s:s, s:s, s:I}", "type", POINTS_ROLL_BACK, "app",
+                                       request.app, "part", request.folder, "copyTime",
+                                       (json_int_t)request.copy_time),
+                             RESUME_RETRY_MAX_MS);
+    }
+    return waits;
+}
+
 static bool make_first_points(struct point_runner *runner)
 {
     const struct desired *desired = node_desired(runner->self->node);
@@ -193,6 +226,7 @@ static void on_timer(uv_timer_t *timer)
         return;
     waits = resume_restores(runner);
     waits = serve_release_steps(runner) || waits;
+    waits = roll_files_back(runner) || waits;
     waits = make_first_points(runner) || waits;
     if (waits)
         uv_timer_start(timer, on_timer, CHECK_MS, 0);
@@ -270,6 +304,20 @@ static bool is_working(const struct agent_job *job)
     return agent_job_is_running(job) && !job->is_optional;
 }
 
+/* NULL: the last job of the app was no rollback of its files, and none is due. */
+static json_t *describe_file_rollback(const struct call *call)
+{
+    struct file_request request;
+
+    for (size_t at = 0; node_next_file_request(call->runner->self->node, &at, &request);)
+        if (strcmp(request.app, call->app) == 0)
+            return json_pack("{s:b}", "done", false);
+    if (!rolls_files_back(call->job))
+        return NULL;
+    return json_pack("{s:b, s:s, s:O*}", "done", !agent_job_is_running(call->job), "error",
+                     call->job->err.text, "commit", json_object_get(call->job->result, "failed"));
+}
+
 static json_t *verb_state(const struct call *call, struct err *err)
 {
     const struct node *node = call->runner->self->node;
@@ -282,11 +330,12 @@ static json_t *verb_state(const struct call *call, struct err *err)
     node_id_format((node_id){desired != NULL ? points_digest(desired, call->app) : 0}, digest);
     if (agent_job_is_running(ended))
         ended = next_job(call->runner, ended, call->app);
-    return json_pack(
-        "{s:s, s:s, s:b, s:s, s:s, s:b, s:b}", "job", is_working(call->job) ? call->job->id : "",
-        "hold", hold != NULL ? hold->id : "", "stopped",
-        hold != NULL && hold->is_written && node_has_stopped_app(node, call->app), "digest", digest,
-        "lastError", ended != NULL ? ended->err.text : "", "keeps", true, "takesFolders", true);
+    return json_pack("{s:s, s:s, s:b, s:s, s:s, s:b, s:b, s:o*}", "job",
+                     is_working(call->job) ? call->job->id : "", "hold",
+                     hold != NULL ? hold->id : "", "stopped",
+                     hold != NULL && hold->is_written && node_has_stopped_app(node, call->app),
+                     "digest", digest, "lastError", ended != NULL ? ended->err.text : "", "keeps",
+                     true, "takesFolders", true, "fileRollback", describe_file_rollback(call));
 }
 
 static json_t *describe_job(const struct agent_job *job)

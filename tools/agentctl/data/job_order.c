@@ -5,6 +5,7 @@
 
 #include "proto/base/id.h"
 #include "proto/base/text.h"
+#include "proto/wire/points.h"
 
 struct folder_order folder_order_make(const struct listing_item *item,
                                       const struct listing_entry *source, const char *node)
@@ -133,6 +134,8 @@ static bool is_complete(const struct job_task *task)
         return task->point != NULL;
     if (task->type == JOB_RESUME)
         return task->resumed != NULL;
+    if (task->type == JOB_ROLL_BACK)
+        return task->part != NULL && task->copy_time > 0;
     if (task->type != JOB_KEEP || task->point != NULL)
         return true;
     return task->by != NULL && (task->left != NULL ? task->of != NULL : task->part != NULL);
@@ -140,25 +143,27 @@ static bool is_complete(const struct job_task *task)
 
 int job_task_decode(json_t *json, struct job_task *task, struct err *err)
 {
-    static const char *const types[] = {"first", "create",  "push",   "fetch",
-                                        "keep",  "restore", "resume", NULL};
+    static const char *const types[] = {"first",   "create", "push",           "fetch", "keep",
+                                        "restore", "resume", POINTS_ROLL_BACK, NULL};
     int is_forced = 0, has_succeeded = 0, was_away = 0;
     json_error_t error;
-    json_int_t left_after = -1;
+    json_int_t left_after = -1, copy_time = 0;
     const char *type;
     unsigned index = 0;
 
     *task = (struct job_task){0};
     if (json_unpack_ex(json, &error, 0,
-                       "{s:s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?b, s?b, s?b, s?I}", "type",
-                       &type, "app", &task->app, "point", &task->point, "part", &task->part, "left",
-                       &task->left, "leftOn", &task->left_on, "by", &task->by, "of", &task->of,
-                       "restore", &task->resumed, "force", &is_forced, "succeeded", &has_succeeded,
-                       "wasAway", &was_away, "leftAfter", &left_after) != 0)
+                       "{s:s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?s, s?b, s?b, s?b, s?I, s?I}",
+                       "type", &type, "app", &task->app, "point", &task->point, "part", &task->part,
+                       "left", &task->left, "leftOn", &task->left_on, "by", &task->by, "of",
+                       &task->of, "restore", &task->resumed, "force", &is_forced, "succeeded",
+                       &has_succeeded, "wasAway", &was_away, "leftAfter", &left_after, "copyTime",
+                       &copy_time) != 0)
         return err_set(err, ERR_INVALID, "the order is not valid: %s", error.text);
     while (types[index] != NULL && strcmp(types[index], type) != 0)
         index++;
     task->type = index;
+    task->copy_time = copy_time;
     if (types[index] == NULL || !is_complete(task))
         return err_set(err, ERR_INVALID, "the order has an unknown type, or lacks a member");
     task->is_forced = is_forced;

@@ -40,10 +40,11 @@ enum job_type {
     JOB_FIRST, /* these three make a point */
     JOB_CREATE,
     JOB_PUSH,
-    JOB_FETCH,   /* stores the snapshot .point as one */
-    JOB_KEEP,    /* stores the database .part, settles .point, or notes the folder .left */
-    JOB_RESTORE, /* .restore */
-    JOB_RESUME,  /* the restore .resumed */
+    JOB_FETCH,     /* stores the snapshot .point as one */
+    JOB_KEEP,      /* stores the database .part, settles .point, or notes the folder .left */
+    JOB_RESTORE,   /* .restore */
+    JOB_RESUME,    /* the restore .resumed */
+    JOB_ROLL_BACK, /* gives the folder .part its copy from .copy_time, after a failed update */
 };
 
 struct job_task { /* the order of any job for restore points */
@@ -52,6 +53,7 @@ struct job_task { /* the order of any job for restore points */
     struct job_order restore;
     const char *point, *part, *left, *left_on, *by, *of, *resumed;
     int64_t left_after_us; /* when .left_on had last set a folder aside before; -1: not known */
+    int64_t copy_time;     /* Unix seconds */
     bool is_forced, has_succeeded;
     bool was_away; /* an earlier agentd has begun that restore */
 };

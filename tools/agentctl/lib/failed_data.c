@@ -1,4 +1,5 @@
-/* A rollback brings the old program back, but not the data that the failed version has changed. */
+/* A rollback brings the old program back, but seldom the data that the failed version has changed.
+ */
 #include "tools/agentctl/lib/failed_data.h"
 
 #include <stdio.h>
@@ -10,6 +11,10 @@
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/stored_points.h"
 #include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/lib/wait.h"
+
+#define ROLLBACK_WAIT_MS 3600000
+#define ROLLBACK_POLL_MS 250
 
 static bool has_failed(const json_t *record)
 {
@@ -46,6 +51,11 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
                 "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
                 "before each update; a pushed app gets that from %s protect\n",
                 suggest_program());
+    if (copy != NULL)
+        fprintf(out,
+                "%sthat also takes back what clients have written since the copy, so Covey leaves "
+                "it to you\n",
+                prefix);
     if (first != NULL && first != copy)
         fprintf(out,
                 "%searlier versions have failed on that folder too. The copy from before the first "
@@ -130,13 +140,79 @@ static json_t *print_points(const struct context *context, const json_t *record,
     return named;
 }
 
+/* ---- files that go back by themselves (agent/core/work/update/file_rollback.h) ---- */
+
+struct file_rollback_wait {
+    const char *app, *prefix;
+    json_t *state; /* the last "fileRollback" of a node, or NULL */
+};
+
+static enum wait_state check_file_rollback(struct wait *wait, struct err *err)
+{
+    struct file_rollback_wait *own = wait->subject;
+    json_t *answers = NULL, *item;
+    size_t i;
+
+    if (client_post(wait->context, "/v1/points",
+                    json_pack("{s:s, s:s}", "verb", "state", "app", own->app), &answers,
+                    err) != ERR_NONE)
+        return WAIT_FAILED;
+    json_decref(own->state);
+    own->state = NULL;
+    json_array_foreach(json_object_get(answers, "items"), i, item)
+    {
+        json_t *state = json_object_get(json_object_get(item, "answer"), "fileRollback");
+
+        if (state != NULL && (own->state == NULL || !member_true(state, "done"))) {
+            json_decref(own->state);
+            own->state = json_incref(state);
+        }
+    }
+    json_decref(answers);
+    if (own->state == NULL || member_true(own->state, "done"))
+        return WAIT_DONE;
+    if (wait->checks == 0)
+        fprintf(stderr, "%sthe failed version has served nobody, so the files of %s go back too\n",
+                own->prefix, own->app);
+    return wait_pending(err, "the files of %s are still being restored", own->app);
+}
+
+/* Waits for that restore, if there is one. Returns whether the owner has nothing left to decide. */
+static bool await_file_rollback(const struct context *context, const json_t *record,
+                                const char *prefix)
+{
+    struct file_rollback_wait own = {member_string(record, "app"), .prefix = prefix};
+    struct wait wait = {context, &own, wait_deadline(ROLLBACK_WAIT_MS),
+                        .interval_ms = ROLLBACK_POLL_MS};
+    struct err err;
+    int rc = name_valid(own.app) ? wait_until(&wait, check_file_rollback, &err) : ERR_NOTFOUND;
+    bool has_ended =
+        rc == ERR_NONE && member_is(own.state, "commit", member_string(record, "commit"));
+    bool is_back = has_ended && member_is(own.state, "error", "");
+
+    if (rc == ERR_TIMEOUT)
+        fprintf(stderr, "%s%s: see %s status\n", prefix, err.text, suggest_program());
+    else if (is_back)
+        fprintf(stderr,
+                "%s%s has its files from before the update. What the failed version wrote is set "
+                "aside: %s restore %s --list\n",
+                prefix, own.app, suggest_program(), own.app);
+    else if (has_ended)
+        fprintf(stderr, "%sits files could not go back: %s\n", prefix,
+                member_string(own.state, "error"));
+    json_decref(own.state);
+    return is_back;
+}
+
+/* ---- what the commands print ---- */
+
 void failed_data_print(const struct context *context, const json_t *record, const char *prefix)
 {
     const json_t *folders = json_object_get(record, "ranOnData");
     json_t *named = print_points(context, record, prefix);
     struct listing list = {0};
 
-    if (json_array_size(folders) > 0)
+    if (json_array_size(folders) > 0 && !await_file_rollback(context, record, prefix))
         (void)client_get_data(context, "/v1/data", &list, NULL);
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];

@@ -4,7 +4,8 @@
 #include "tools/agentctl/lib/agentctl.h"
 
 /* Prints to standard error, after @prefix, each kept folder on which a version of the failed commit
- * has run, with its newest copy from before. @record is an answer to GET /v1/verdict. */
+ * has run, with its newest copy from before. @record is an answer to GET /v1/verdict. If the
+ * agent restores that copy by itself, it waits for that instead. */
 void failed_data_print(const struct context *context, const json_t *record, const char *prefix);
 
 /* Prints to standard output the restore point from before the release step of @app in the failed

@@ -114,6 +114,7 @@ void copy_before_note_start(struct work *work, const struct desired *desired,
     if (owner != NULL) {
         owner->copy.late_until = data_held_until(work->data, name);
         owner->copy.is_first_try = value.tried == 0;
+        owner->file_rollback.has_run = true;
     }
     value.tried = find_version(desired, name);
     record(work, name, &value);
@@ -166,6 +167,7 @@ void copy_before_update(struct work *work)
         struct value_copy_before value = {0};
         uint64_t before;
 
+        file_rollback_note_images(work, instance);
         if (instance->copy.late_until != 0)
             note_late_copy(work, instance);
         if (instance->copy.passed_number == work->core->desired_number ||

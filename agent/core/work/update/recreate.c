@@ -64,6 +64,25 @@ static bool is_outdated(const struct work *work, const struct instance *instance
             process->rendering.generation != process->machine.run_generation);
 }
 
+/* Whether a container that @owner depends on, such as its database, stops for another image. The
+ * owner could not serve meanwhile, and would only keep the files from going back after a failure.
+ */
+static bool loses_dependency(const struct work *work, const struct instance *owner)
+{
+    for (size_t i = 0; owner->workload->container != NULL && i < work->instance_count; i++) {
+        const struct instance *other = work->instances[i];
+        const struct process *process = other->process;
+        bool is_replaced = process->machine.state == SUPERVISE_STOPPING && process->judge != NULL &&
+                           process->judge->image != NULL && other->workload != NULL &&
+                           other->workload->image != NULL &&
+                           process->judge->image->inputs != other->workload->image->inputs;
+
+        if (is_replaced && stop_order_awaits(work, process, owner->process))
+            return true;
+    }
+    return false;
+}
+
 /* A run of a CronWorkload is left to finish, and so is a process that drift: warn leaves alone. */
 static bool must_end(const struct work *work, const struct instance *owner,
                      const struct instance *user)
@@ -73,7 +92,8 @@ static bool must_end(const struct work *work, const struct instance *owner,
 
     if (!instance_is_alive(user) || is_left_alone)
         return false;
-    return owner->step.version != 0 || is_outdated(work, user);
+    return owner->step.version != 0 || is_outdated(work, user) ||
+           (user == owner && has_order(owner) && loses_dependency(work, owner));
 }
 
 /* With @only_earlier, a container that stops after the owner does not count. */
@@ -125,6 +145,8 @@ bool recreate_blocks_start(struct work *work, struct instance *instance, char *r
         snprintf(reason, size, "is stopped while a release step uses its data folder");
     else if (old != NULL)
         snprintf(reason, size, "waits for the previous version of %.80s to stop", old->name);
+    else if (file_rollback_is_awaited(work, owner))
+        snprintf(reason, size, FILE_ROLLBACK_REASON);
     else if (update_copy_awaits_closed(work, work->core->desired, owner))
         snprintf(reason, size, UPDATE_COPY_REASON);
     else
@@ -154,6 +176,8 @@ bool recreate_needs_stop(struct work *work, struct instance *instance)
         return false;
     if (owner->step.version != 0)
         return instance != owner || find_old_user(work, owner, true) == NULL;
+    if (instance == owner && has_order(owner) && loses_dependency(work, owner))
+        return true;
     /* The next version of a worker may need the address of the owner, which waits for it. */
     return has_order(owner) && !instance_is_alive(owner) && !owner->unprovided;
 }

@@ -3,7 +3,8 @@
  *
  * 1. Those that share the folder stop first, so the owner serves on while a slow worker ends.
  * 2. The owner stops. The reverse proxies keep its clients waiting. Containers on which the owner
- *    depends stop only now (stop_order.h).
+ *    depends stop only now (stop_order.h). If one of them gets another image, the owner stops
+ *    although it has not changed.
  * 3. With backup.beforeUpdate the closed folder is copied, with all that was saved at the exit.
  * 4. The release step runs, and then the new processes start.
  *

@@ -250,9 +250,11 @@ bool update_copy_awaits_closed(struct work *work, const struct desired *desired,
 {
     struct update_copy *copy = &owner->copy;
     uint64_t folder = owner->workload->backup.folder ? find_folder(work, owner) : 0;
-    int64_t newest;
+    /* Only this copy lets the files go back without a loss, so it is worth a longer pause. */
+    bool has_new_image = folder != 0 && file_rollback_has_new_image(desired, owner);
+    int64_t newest, limit_ms = has_new_image ? UPDATE_COPY_IMAGE_MS : UPDATE_COPY_CLOSED_MS;
 
-    if (folder == 0 || copy->is_slow || instance_is_alive(owner) ||
+    if (folder == 0 || (copy->is_slow && !has_new_image) || instance_is_alive(owner) ||
         !copy_before_is_untried(work, desired, owner->name)) {
         if (copy->closed_older != 0)
             update_copy_cancel(work, owner);
@@ -264,9 +266,11 @@ bool update_copy_awaits_closed(struct work *work, const struct desired *desired,
         copy->closed_older = find_older(work, newest);
         copy->closed_since = work->core->now;
         request(work, owner->name, copy->closed_older);
+        if (has_new_image)
+            file_rollback_note_closed(work, owner);
     }
     return newest <= copy->closed_older &&
-           mono_diff(work->core->now, copy->closed_since) < UPDATE_COPY_CLOSED_MS;
+           mono_diff(work->core->now, copy->closed_since) < limit_ms;
 }
 
 void update_copy_follow_step(struct work *work, struct instance *owner)

@@ -6,6 +6,7 @@
 
 #define UPDATE_COPY_WAIT_MS 600000 /* after this wait the commit's health timeout runs */
 #define UPDATE_COPY_CLOSED_MS 5000 /* the longest wait for a copy while no version serves */
+#define UPDATE_COPY_IMAGE_MS 60000 /* the same before another image starts */
 #define UPDATE_DUMP_WAIT_MS 30000  /* after which an update goes on without the dump */
 #define UPDATE_COPY_REASON "waits for a backup of its data folder (backup.beforeUpdate)"
 

@@ -191,6 +191,8 @@ static int run_type(struct job *job, struct err *err)
         return rc;
     if (type == JOB_RESTORE)
         return restore_job_begin(job, err);
+    if (type == JOB_ROLL_BACK)
+        return restore_job_roll_back(job, err);
     if (type == JOB_KEEP)
         rc = keep_job_run(job, err);
     else

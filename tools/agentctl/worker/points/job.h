@@ -99,6 +99,7 @@ void hold_end(const struct job *job, const struct job_journal *journal);
 
 int restore_job_begin(struct job *job, struct err *err);
 int restore_job_resume(struct job *job, struct err *err);
+int restore_job_roll_back(struct job *job, struct err *err); /* JOB_ROLL_BACK */
 
 /* NULL: @err. */
 const struct part *restore_find_part(const struct job *job, const char *name, struct err *err);

@@ -1,10 +1,12 @@
 /* Performs the steps of a restore. agent/data/restore/machine.h decides their order. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "agent/data/restore/machine.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/worker/points/job.h"
@@ -278,6 +280,40 @@ int restore_job_begin(struct job *job, struct err *err)
     if (run.machine.result == RESTORE_COMPLETE || run.cause.code == ERR_NONE)
         return ERR_NONE;
     return err_wrap(err, "nothing was restored");
+}
+
+/* No other copy will do, because an earlier one lacks writes that the app has confirmed. */
+static const struct listing_entry *find_copy_at(const struct part *part, int64_t time)
+{
+    for (const struct listing_entry *copy = part->item.copies; copy != NULL; copy = copy->next)
+        if (text_equals(copy->folder, part->item.folder) && copy->time_us / RFC3339_SECOND == time)
+            return copy;
+    return NULL;
+}
+
+/* The failed commit stays in the branch, so the status goes on reporting it. */
+int restore_job_roll_back(struct job *job, struct err *err)
+{
+    const struct answer_release *head = answer_find_head(&job->survey.timeline.releases);
+    const struct part *part = restore_find_part(job, job->task.part, err);
+    const struct listing_entry *copy =
+        part != NULL ? find_copy_at(part, job->task.copy_time) : NULL;
+    char id[INSTANCE_MAX];
+
+    job_report_text("failed", head != NULL ? head->commit : "");
+    if (copy == NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "the copy from before the failed update is on no Pi that answers");
+    snprintf(id, sizeof id, "%s", copy->id); /* the job reads its survey again */
+    job->task.restore = (struct job_order){
+        .from = job->app, .point = id, .only = job->task.part, .keeps_code = true};
+    if (restore_job_begin(job, err) == ERR_NONE)
+        job_announce(job,
+                     "the failed update of %s had served nobody, so its files are rolled back too. "
+                     "What it wrote is set aside",
+                     job->app);
+    job->task.restore.point = NULL;
+    return err->code;
 }
 
 /* A journal of another restore was left by one that the owner has cancelled with --force. */
