@@ -14,6 +14,7 @@
  *   space_guard     stops the workload that is filling the disk
  *   space_peers     stops the app whose database is filling the disk of another node
  *   hardware_watch  notices undervoltage and I/O errors
+ *   image_watch     reports newer images, and takes them in the owner's window
  *   opening_watch   reports what is open in apps that an earlier Covey has deployed
  *   hooks           the operator's hook programs
  *   names, ship     mDNS names and log shipping
@@ -37,6 +38,7 @@
 #include "agent/daemon/api/api.h"
 #include "agent/daemon/disk_watch.h"
 #include "agent/daemon/hardware_watch.h"
+#include "agent/daemon/image_watch.h"
 #include "agent/daemon/opening_watch.h"
 #include "agent/daemon/server_watch.h"
 #include "agent/daemon/space/space_guard.h"
@@ -62,6 +64,7 @@ struct agent {
     struct space_guard space;
     struct hardware_watch hardware;
     struct opening_watch openings;
+    struct image_watch images;
     struct history_recorder recorder;
     struct hooks hooks;
     struct names names;

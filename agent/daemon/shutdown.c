@@ -91,6 +91,7 @@ void agent_close(struct agent *agent)
     uv_jobs_close(&agent->jobs);
     job_table_close(&agent->job_table);
     opening_watch_close(&agent->openings);
+    image_watch_close(&agent->images);
     executor_close(&agent->executor, !agent->released);
     folders_close(&agent->folders);
     relocator_close(&agent->relocator);

@@ -110,6 +110,7 @@ static void on_periodic(uv_timer_t *timer)
         remotes_check(&agent->repository.remotes);
     }
     opening_watch_check(&agent->openings);
+    image_watch_check(&agent->images);
     job_table_expire(&agent->job_table);
     offsite_runner_check(&agent->offsite);
     point_runner_wake(&agent->executor.points);
@@ -392,6 +393,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->api.app_lists = (struct app_lists){.table = &a->job_table};
     a->api.site.jobs = &a->job_table;
     a->openings = (struct opening_watch){self, queue, .table = &a->job_table};
+    a->images = (struct image_watch){self, queue, .table = &a->job_table};
     a->api.openings = &a->openings;
     a->api.k3s = a->k3s;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};

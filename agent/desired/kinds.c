@@ -226,31 +226,31 @@ static const struct schema_table defaults_table = {
     .implied = true,
 };
 
-static const struct schema_field system_updates_fields[] = {
+static const struct schema_field update_window_fields[] = {
     {.name = "schedule",
      .type = SCHEMA_TEXT,
      .required = true,
      .format = &format_not_empty,
-     .offset = offsetof(struct kind_system_updates, schedule),
+     .offset = offsetof(struct kind_update_window, schedule),
      .help = "when the window opens: five cron fields, such as 0 4 * * sun"},
     {.name = "timeZone",
      .type = SCHEMA_TEXT,
      .format = &format_time_zone,
-     .offset = offsetof(struct kind_system_updates, time_zone),
+     .offset = offsetof(struct kind_update_window, time_zone),
      .help = "the time zone of the schedule; default: Etc/UTC"},
     {.name = "windowMinutes",
      .type = SCHEMA_INTEGER,
      .low = 1,
      .high = 1440,
      .normal = 180,
-     .offset = offsetof(struct kind_system_updates, window_minutes),
-     .help = "how long the window stays open; a node that has begun its turn finishes it"},
+     .offset = offsetof(struct kind_update_window, window_minutes),
+     .help = "how long the window stays open; an update that has begun is finished"},
     {.name = NULL},
 };
 
-static const struct schema_table system_updates_table = {
-    .size = sizeof(struct kind_system_updates),
-    .fields = system_updates_fields,
+static const struct schema_table update_window_table = {
+    .size = sizeof(struct kind_update_window),
+    .fields = update_window_fields,
 };
 
 static const struct schema_field declined_fields[] = {
@@ -320,10 +320,17 @@ static const struct schema_field cluster_spec_fields[] = {
      .help = "what the owner does without; agentctl decline sets it"},
     {.name = "systemUpdates",
      .type = SCHEMA_OBJECT,
-     .table = &system_updates_table,
+     .table = &update_window_table,
      .since = SCHEMA_0_6,
      .offset = offsetof(struct kind_cluster, system_updates),
      .help = "a window in which the nodes install Debian's updates and reboot, one at a time"},
+    {.name = "imageUpdates",
+     .type = SCHEMA_OBJECT,
+     .table = &update_window_table,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_cluster, image_updates),
+     .help = "a window in which the apps get the images that their tags have moved to, one app at "
+             "a time; agentctl image schedule sets it"},
     {.name = "trustedProxies",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_ALLOW_MAX,

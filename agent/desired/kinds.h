@@ -45,7 +45,7 @@ struct kind_defaults {
     const char *memory_limit, *disk_reserve;
 };
 
-struct kind_system_updates {
+struct kind_update_window {
     const char *schedule, *time_zone;
     uint32_t window_minutes;
 };
@@ -62,7 +62,7 @@ struct kind_cluster {
     const struct desired_offsite *offsite;
     const char *const *proxies, *const *private_networks;
     const struct desired_certificates *certificates;
-    const struct kind_system_updates *system_updates;
+    const struct kind_update_window *system_updates, *image_updates;
     const struct precautions *declined;
 };
 
@@ -228,6 +228,7 @@ struct kind_workload {
     const char *const *volumes;
     const char *const *published_ports, *const *grants;
     bool resets_image_files;
+    const char *reset_revision;
     const struct kind_container *container; /* image/container.h */
 
     uint32_t replicas;

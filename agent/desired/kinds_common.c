@@ -396,6 +396,13 @@ static const struct schema_field process_fields[] = {
      .offset = offsetof(struct kind_workload, resets_image_files),
      .help = "each start discards the program's changes to files that the image has, outside its "
              "volumes; new files stay"},
+    {.name = "resetRevision",
+     .type = SCHEMA_TEXT,
+     .format = &format_not_empty,
+     .since = SCHEMA_0_8,
+     .offset = offsetof(struct kind_workload, reset_revision),
+     .help = "a new value sets aside all that the image has written outside its volumes, and the "
+             "previous value brings that back; agentctl image reset sets it"},
     {.name = "container",
      .type = SCHEMA_OBJECT,
      .table = &kind_container_table,

@@ -14,7 +14,7 @@
 #define VALUE_NOTICE_KEY "notice/"
 #define VALUE_NOTICE_SUBJECTS "system/"
 
-/* TROUBLE_OPEN, TROUBLE_BYPASS and TROUBLE_PLAIN_SECRET are published as "opening/SUBJECT". Release
+/* Openings, and the other notes that are new in 0.8, are published as "opening/SUBJECT". Release
  * 0.7 would call the cluster degraded for them, also as notices, and so stop its upgrade. */
 #define VALUE_OPENING_KEY "opening/"
 

@@ -14,6 +14,7 @@
 #define JOBS_K3S "k3s"
 #define JOBS_PAGE "page"
 #define JOBS_OPENINGS "openings"
+#define JOBS_IMAGES "images"
 #define JOBS_LOGIN "login" /* a command of the ssh login, for the page. It does not run as root */
 
 #define JOBS_COMMAND_OUTPUT_MAX ((size_t)128 * 1024) /* bytes that are kept of its output */

@@ -18,6 +18,7 @@
 #include <sys/ptrace.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agent/supervisor/overlay/os_locks.h"
@@ -413,6 +414,47 @@ static void another_file_system_never_hides_data(void **state)
     assert_int_equal(umount(HOME), 0);
 }
 
+/* Prepares the layer for the image V1, which has a volume in /var/lib. */
+static bool reconcile_image(const char *reset_revision)
+{
+    struct overlay_spec spec = describe(V1);
+    const struct reconciliation job = {&spec, open(HOME, O_RDONLY | O_DIRECTORY), &last->conflicts};
+    struct err err;
+    int rc;
+
+    spec.volumes = "/var/lib/declared/\n";
+    spec.reset_revision = reset_revision;
+    rc = os_reconcile_all(&job, &err);
+    close(job.home);
+    return rc == ERR_NONE;
+}
+
+static void a_reset_leaves_only_the_volumes_and_can_be_undone(void **state)
+{
+    (void)state;
+    assert_true(reconcile_image(NULL));
+    assert_true(as_root(HOME "/app",
+                        "mkdir -p etc var/lib/declared var/lib/declared2 srv/marked\n"
+                        "for f in etc var/lib/declared var/lib/declared2 srv/marked srv; do\n"
+                        "  echo old >$f/a\n"
+                        "done; db srv/db old; echo log >srv/db-wal"));
+    assert_int_equal(setxattr(HOME "/app/srv/marked", LAYER_VOLUME, "1", 1, 0), 0);
+    assert_true(reconcile_image("first"));
+    assert_true(as_root(HOME "/app", "has var/lib/declared/a old; has srv/marked/a old\n"
+                                     "gone etc var/lib/declared2 srv/a srv/db srv/db-wal\n"
+                                     "mkdir etc; echo new >etc/a"));
+    assert_true(reconcile_image("first"));
+    assert_true(as_root(HOME "/app", "has etc/a new"));
+    assert_true(reconcile_image(NULL));
+    assert_true(as_root(HOME "/app",
+                        "has etc/a old; has srv/db old; has srv/db-wal log\n"
+                        "has var/lib/declared2/a old; has ../app-replaced/*/etc/a new"));
+    /* A copy has no attribute of this kind. */
+    assert_int_equal(removexattr(HOME "/app", LAYER_STAMP), 0);
+    assert_true(reconcile_image("second"));
+    assert_true(as_root(HOME "/app", "has etc/a old"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -433,6 +475,7 @@ int main(void)
         cmocka_unit_test_setup(programs_and_backups_share_their_locks, make_builds),
         cmocka_unit_test(two_layers_are_merged_wherever_that_is_interrupted),
         cmocka_unit_test_setup(a_full_card_allows_a_restart_and_a_rollback, make_builds),
+        cmocka_unit_test_setup(a_reset_leaves_only_the_volumes_and_can_be_undone, make_builds),
         cmocka_unit_test_setup(another_file_system_never_hides_data, make_builds),
     };
 

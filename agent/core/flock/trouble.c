@@ -11,14 +11,21 @@
 
 static void format_key(char key[RECORD_KEY_MAX], const char *subject)
 {
+    static const char *const unknown_to_0_7[] = {TROUBLE_OPEN,
+                                                 TROUBLE_BYPASS,
+                                                 TROUBLE_PLAIN_SECRET,
+                                                 TROUBLE_NEWER_VERSION,
+                                                 TROUBLE_IMAGE_UPDATED,
+                                                 TROUBLE_IMAGE_NOT_UPDATED,
+                                                 NULL};
     bool is_notice = text_starts_with(subject, VALUE_NOTICE_SUBJECTS) ||
                      text_starts_with(subject, TROUBLE_NEWER_IMAGE);
-    bool is_opening = text_starts_with(subject, TROUBLE_OPEN) ||
-                      text_starts_with(subject, TROUBLE_BYPASS) ||
-                      text_starts_with(subject, TROUBLE_PLAIN_SECRET);
     const char *start = is_notice ? VALUE_NOTICE_KEY : VALUE_TROUBLE_KEY;
 
-    snprintf(key, RECORD_KEY_MAX, "%s%.100s", is_opening ? VALUE_OPENING_KEY : start, subject);
+    for (const char *const *prefix = unknown_to_0_7; *prefix != NULL; prefix++)
+        if (text_starts_with(subject, *prefix))
+            start = VALUE_OPENING_KEY;
+    snprintf(key, RECORD_KEY_MAX, "%s%.100s", start, subject);
 }
 
 static void publish_finding(struct flock *flock, const char *subject, const struct problem *problem)

@@ -4,6 +4,7 @@
 
 #include "agent/core/health/pending.h"
 #include "agent/core/node_parts.h"
+#include "agent/core/points.h"
 #include "agent/core/status_parts.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/versions.h"
@@ -13,23 +14,40 @@ bool node_is_shutting_down(const struct node *node)
     return node->work.shutdown.phase != SHUTDOWN_NONE;
 }
 
+/* The end of the window of @setting that is open at @wall, or 0. @setting may be NULL. */
+static int64_t find_window_end(const struct node *node, const struct kind_update_window *setting,
+                               int64_t wall)
+{
+    struct backup_plan plan;
+    int64_t length_s, opens, end = 0;
+
+    if (setting == NULL)
+        return 0;
+    plan = status_backup_plan(&node->work, setting->schedule, setting->time_zone);
+    length_s = (int64_t)setting->window_minutes * 60;
+    opens = cron_next(&plan.schedule, &plan.zone, wall - length_s);
+    /* Of windows that overlap, the newest counts. */
+    for (; opens <= wall; opens = cron_next(&plan.schedule, &plan.zone, opens))
+        end = opens + length_s;
+    return end;
+}
+
 static void find_window(const struct node *node, struct system_view *view)
 {
     const struct kind_cluster *cluster = node->desired != NULL ? node->desired->spec : NULL;
-    const struct kind_system_updates *setting = cluster != NULL ? cluster->system_updates : NULL;
-    struct backup_plan plan;
-    int64_t length_s, opens;
+    int64_t end = cluster != NULL ? find_window_end(node, cluster->system_updates, view->wall) : 0;
 
-    if (setting == NULL)
+    if (end == 0)
         return;
-    plan = status_backup_plan(&node->work, setting->schedule, setting->time_zone);
-    length_s = (int64_t)setting->window_minutes * 60;
-    opens = cron_next(&plan.schedule, &plan.zone, view->wall - length_s);
-    /* Of windows that overlap, the newest counts. */
-    for (; opens <= view->wall; opens = cron_next(&plan.schedule, &plan.zone, opens)) {
-        view->window = opens;
-        view->window_end = opens + length_s;
-    }
+    view->window = end - (int64_t)cluster->system_updates->window_minutes * 60;
+    view->window_end = end;
+}
+
+int64_t node_find_image_window(const struct node *node, int64_t wall)
+{
+    const struct kind_cluster *cluster = node->desired != NULL ? node->desired->spec : NULL;
+
+    return cluster != NULL ? find_window_end(node, cluster->image_updates, wall) : 0;
 }
 
 /* As agentctl wait drained. The address of a pair stays or leaves with its instance. */

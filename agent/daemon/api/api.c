@@ -294,7 +294,7 @@ static const struct route {
     {"GET", "/v1/releases", .handle = api_get_releases},
     /* Prepares a commit that restores a release, for /v1/commit. Query: app, to, settings=1. */
     {"GET", "/v1/releases/rollback", .handle = api_get_app_rollback},
-    /* The same with a manifest that was generated anew for that code. Body: manifest. */
+    /* The same with files that were written anew for that code. Body: manifest, settings. */
     {"POST", "/v1/releases/rollback", .handle = api_post_app_rollback},
     /* The last commit that had an app which is removed now. Query: app. */
     {"GET", "/v1/releases/removed", .handle = api_get_removed},
@@ -388,6 +388,8 @@ static const struct route {
     {"GET", "/v1/builds", .handle = api_get_builds},
     /* An image's digest and configuration. Body: image, architectures; login or workload. */
     {"POST", "/v1/images/describe", .handle = api_post_image},
+    /* The digest that a tag has now, or the highest version. Body: image, workload, newerTag. */
+    {"POST", "/v1/images/check", .handle = api_post_image_tag},
     /* The end of the log of a build or download. Query: node, id; from, an offset to read at. */
     {"GET", "/v1/builds/log", .handle = api_get_build_log},
 };

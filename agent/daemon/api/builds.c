@@ -215,6 +215,22 @@ static void reply_image(void *request, const char *output, const struct err *err
     api_reply_json(request, document);
 }
 
+void api_post_image_tag(struct api *api, struct http_request *request)
+{
+    bool lists_tags = json_is_true(json_object_get(api->body, "newerTag"));
+    const struct registry_order order = {
+        .verb = lists_tags ? "newer-tag" : "check",
+        .image = api_body_string(api, request, "image", "nginx:1.27"),
+        .workload = json_string_value(json_object_get(api->body, "workload")),
+        .done = reply_image,
+        .context = request};
+    struct err err;
+
+    if (order.image != NULL &&
+        registry_client_ask(&api->executor->builder.registries, &order, &err) != ERR_NONE)
+        api_reply_error(request, &err);
+}
+
 void api_post_image(struct api *api, struct http_request *request)
 {
     const json_t *architectures = json_object_get(api->body, "architectures");

@@ -149,7 +149,7 @@ api_answer api_answer_refusals;
 api_handler api_get_pending;
 api_answer api_answer_pending;
 /* builds.c: GET /v1/builds[?node=NODE], GET /v1/builds/log?node=NODE&id=ID */
-api_handler api_get_builds, api_get_build_log, api_post_image;
+api_handler api_get_builds, api_get_build_log, api_post_image, api_post_image_tag;
 api_answer api_answer_builds, api_answer_build_log;
 /* secret.c */
 api_lister api_secret_keys;

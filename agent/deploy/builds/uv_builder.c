@@ -225,7 +225,7 @@ void builder_open(struct builder *builder)
     (void)results_path(builder->self->config->state_dir, "results", NULL, builder->results);
     builder->plan = (struct plan){&builder->jobs->queue, &builder->platform, builder->self->name,
                                   .results = builder->results};
-    builder->registries = (struct registry_client){builder->self, builder->queue, builder->program,
+    builder->registries = (struct registry_client){builder->self, builder->program,
                                                    .program = builder->image_program};
 }
 
@@ -258,6 +258,5 @@ void builder_set(struct builder *builder, const struct effect_builds *needed)
     }
     for (size_t i = 0; i < needed->count; i++)
         open_secrets(builder, &builder->plan.items[i], &needed->items[i]);
-    registry_client_watch_tags(&builder->registries);
     uv_jobs_wake(builder->jobs);
 }

@@ -161,5 +161,4 @@ void registry_client_close(struct registry_client *client)
         uv_job_close(question->job, SIGKILL);
         end_question(question, NULL, &err);
     }
-    registry_client_end_watch(client);
 }

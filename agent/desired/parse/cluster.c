@@ -151,6 +151,9 @@ int cluster_read(const struct object *object)
     if (rc == 0 && spec->system_updates != NULL)
         rc = object_check_schedule(object, "spec.systemUpdates.schedule",
                                    spec->system_updates->schedule);
+    if (rc == 0 && spec->image_updates != NULL)
+        rc = object_check_schedule(object, "spec.imageUpdates.schedule",
+                                   spec->image_updates->schedule);
     if (rc == 0 && spec->sync != NULL)
         rc = read_sync(object, spec->sync);
     return rc != 0 ? rc : read_nodes(object, spec);

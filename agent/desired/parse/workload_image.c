@@ -49,6 +49,7 @@ static int check_without_image(const struct object *object, const struct kind_wo
         {spec->published_ports != NULL, PUBLISHED,
          "only a workload with spec.image can have this; for another, set listen: all"},
         {spec->resets_image_files, "spec.resetImageFiles", why},
+        {spec->reset_revision != NULL, "spec.resetRevision", why},
         {spec->container != NULL, "spec.container", why},
         {spec->grants != NULL, "spec.grants",
          "only a workload with spec.image can have this; for another, see securityContext"},

@@ -19,6 +19,7 @@
     " is started by agentd:\n"                                                                     \
     "  describe IMAGE ARCHITECTURE...   prints its digest and configuration\n"                     \
     "  check IMAGE                      prints the digest that its tag has now\n"                  \
+    "  newer-tag IMAGE                  prints the tag of its highest version\n"                   \
     "  pull IMAGE ARCHITECTURE          unpacks it in the working directory\n"                     \
     "  build DOCKERFILE TARGET ARCHITECTURE\n"                                                     \
     "                                   builds an image in $HOME; TARGET may be empty\n"           \
@@ -90,7 +91,17 @@ static int check(struct registry *registry, struct err *err)
     int rc = registry_check_tag(registry, digest, err);
 
     if (rc == ERR_NONE)
-        printf("%s", digest);
+        printf("{\"digest\":\"%s\"}", digest);
+    return rc;
+}
+
+static int print_newer_tag(struct registry *registry, struct err *err)
+{
+    char tag[IMAGE_TAG_MAX];
+    int rc = registry_find_newer_tag(registry, tag, err);
+
+    if (rc == ERR_NONE)
+        printf("{\"newerTag\":\"%s\"}", tag);
     return rc;
 }
 
@@ -107,6 +118,8 @@ static int ask_registry(const char *verb, char **arguments)
         rc = describe(&registry, arguments + 1, &err);
     else if (rc == ERR_NONE && strcmp(verb, "check") == 0)
         rc = check(&registry, &err);
+    else if (rc == ERR_NONE && strcmp(verb, "newer-tag") == 0)
+        rc = print_newer_tag(&registry, &err);
     else if (rc == ERR_NONE)
         rc = pull_image(&registry, arguments[1], &err);
     for (char *c = err.text; rc != ERR_NONE && *c != '\0'; c++)
@@ -274,6 +287,8 @@ int main(int argc, char **argv)
         return print_usage();
     if ((strcmp(argv[1], "describe") == 0 && argc > 3) ||
         (strcmp(argv[1], "check") == 0 && argc == 3) || (strcmp(argv[1], "pull") == 0 && argc == 4))
+        return ask_registry(argv[1], argv + 2);
+    if (strcmp(argv[1], "newer-tag") == 0 && argc == 3)
         return ask_registry(argv[1], argv + 2);
     if (strcmp(argv[1], "build") == 0 && argc == 5)
         return build(argv[2], argv[3], argv[4]);

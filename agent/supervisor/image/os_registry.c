@@ -6,15 +6,18 @@
 #include <string.h>
 
 #include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/image/version_tag.h"
 #include "agent/sys/os_child.h"
 
 #define TIMEOUT_MS 40000 /* more than curl's own limit below */
 #define HUB_HOST "registry-1.docker.io"
-#define URL_MAX 1024
+#define URL_MAX 2048
 #define HEADER_MAX 1024
 #define MARK "\ncovey-status "  /* between curl's messages and the facts of its answer */
 #define CURL_BAD_CERTIFICATE 60 /* exit codes */
 #define CURL_NO_TLS 35
+#define TAGS_PER_PAGE 1000 /* the most that ghcr.io and Amazon's registry give */
+#define TAG_PAGES_MAX 50
 
 enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
 enum { HTTP_TIMEOUT = 408, HTTP_TOO_MANY = 429, HTTP_SERVER_ERROR = 500 };
@@ -24,12 +27,14 @@ static const char accepted[] =
     " application/vnd.docker.distribution.manifest.list.v2+json,"
     " application/vnd.docker.distribution.manifest.v2+json, */*";
 static const char answer_facts[] = "%{stderr}" MARK "%{http_code}\n%header{docker-content-digest}\n"
-                                   "%header{content-length}\n%header{www-authenticate}\n";
+                                   "%header{content-length}\n%header{www-authenticate}\n"
+                                   "%header{link}\n";
 
 struct answer {
     struct child_result curl; /* its output is the body */
     long status;
     char challenge[HEADER_MAX], digest[HEADER_MAX], length[HEADER_MAX];
+    char link[HEADER_MAX]; /* to the next page of a list */
 };
 
 /* ---- one request ---- */
@@ -108,7 +113,7 @@ static int run_curl(const struct registry *registry, const struct text *config,
         return explain_curl(registry, &answer->curl, err);
     facts = take_line(facts + strlen(MARK), status);
     facts = take_line(take_line(facts, answer->digest), answer->length);
-    (void)take_line(facts, answer->challenge);
+    (void)take_line(take_line(facts, answer->challenge), answer->link);
     answer->status = strtol(status, NULL, 10);
     return ERR_NONE;
 }
@@ -191,7 +196,7 @@ static int authenticate(struct registry *registry, const char *challenge, struct
 }
 
 struct request {
-    const char *kind; /* "manifests" or "blobs" */
+    const char *kind; /* "manifests", "blobs" or "tags" */
     const char *reference;
     bool is_head;
 };
@@ -295,6 +300,51 @@ int registry_check_tag(struct registry *registry, char digest[IMAGE_DIGEST_MAX],
     request.is_head = false; /* older registries lack that header */
     rc = fetch_document(registry, request, &document, digest, err);
     json_decref(document);
+    return rc;
+}
+
+/* Raises @newest by one page of tags. @query becomes that of the next page, or "". */
+static int read_tag_page(struct registry *registry, char query[HEADER_MAX],
+                         char newest[IMAGE_TAG_MAX], struct err *err)
+{
+    struct answer answer = {0};
+    int rc = ask(registry, (struct request){"tags", .reference = query}, &answer, err);
+    json_t *page =
+        rc == ERR_NONE ? json_loadb(answer.curl.output, answer.curl.output_size, 0, NULL) : NULL;
+    /* Only the link's query is taken, so the login goes to no other host. */
+    const char *next = strchr(answer.link, '?');
+    const json_t *tag;
+    size_t i;
+
+    json_array_foreach(json_object_get(page, "tags"), i, tag)
+    {
+        const char *text = json_string_value(tag);
+
+        if (text != NULL && version_tag_is_newer(text, registry->name.tag) &&
+            (newest[0] == '\0' || version_tag_is_newer(text, newest)))
+            snprintf(newest, IMAGE_TAG_MAX, "%s", text);
+    }
+    if (rc == ERR_NONE && !json_is_object(page))
+        rc =
+            err_set(err, ERR_INVALID, "%.80s has not sent a list of tags", registry->name.registry);
+    query[0] = '\0';
+    if (next != NULL)
+        snprintf(query, HEADER_MAX, "list%.*s", (int)strcspn(next, ">"), next);
+    json_decref(page);
+    child_result_free(&answer.curl);
+    return rc;
+}
+
+int registry_find_newer_tag(struct registry *registry, char newest[IMAGE_TAG_MAX], struct err *err)
+{
+    char query[HEADER_MAX] = "";
+    int rc = ERR_NONE;
+
+    newest[0] = '\0';
+    if (version_tag_is_valid(registry->name.tag))
+        snprintf(query, sizeof query, "list?n=%d", TAGS_PER_PAGE);
+    for (int page = 0; page < TAG_PAGES_MAX && query[0] != '\0' && rc == ERR_NONE; page++)
+        rc = read_tag_page(registry, query, newest, err);
     return rc;
 }
 

@@ -24,6 +24,9 @@ struct registry_image {            /* an image for one architecture; starts as {
 /* Finds what the name's tag stands for now. Docker Hub does not count this as a pull. */
 int registry_check_tag(struct registry *registry, char digest[IMAGE_DIGEST_MAX], struct err *err);
 
+/* Sets @newest to the tag of the highest version above the name's (version_tag.h), or to "". */
+int registry_find_newer_tag(struct registry *registry, char newest[IMAGE_TAG_MAX], struct err *err);
+
 /* Fetches the index or manifest of the name, and pins the name to it. */
 int registry_fetch_top(struct registry *registry, json_t **top, struct err *err);
 

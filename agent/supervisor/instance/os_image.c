@@ -325,6 +325,7 @@ int os_image_complete_spec(const struct instance_keeper *keeper, const struct ef
     shim->working_dir = spec->folder;
     shim->sandbox.overlay.volumes = image->volumes.data;
     shim->sandbox.overlay.resets = owner->spec->resets_image_files;
+    shim->sandbox.overlay.reset_revision = owner->spec->reset_revision;
     shim->sandbox.overlay.place = image->place[0] != '\0' ? image->place : NULL;
     if (!effect->is_beside_image)
         set_runner(keeper, effect, spec);

@@ -11,6 +11,7 @@
 #define LAYER_BASE "user.covey.base"          /* the id of its base */
 #define LAYER_STAMP "trusted.covey.base"      /* "ID UID": it is ready for that build and user */
 #define LAYER_CACHES "trusted.covey.caches"   /* the patterns of its caches */
+#define LAYER_RESET "trusted.covey.reset"     /* the label of its reset: os_reset.h */
 #define LAYER_MARK "user.covey.written"       /* of a file: OVERLAY_MARK */
 #define LAYER_VOLUME "user.covey.volume"      /* of a directory: os_volumes.h */
 #define LAYER_OPAQUE "trusted.overlay.opaque" /* of a directory: it hides the build's */

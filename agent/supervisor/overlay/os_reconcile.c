@@ -8,6 +8,7 @@
 
 #include "agent/supervisor/overlay/os_entry.h"
 #include "agent/supervisor/overlay/os_package.h"
+#include "agent/supervisor/overlay/os_reset.h"
 #include "agent/supervisor/overlay/os_volumes.h"
 
 #define ID_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-_"
@@ -306,7 +307,7 @@ bool os_reconcile_is_done(const struct reconciliation *job, int layer)
 
     format_stamp(job, wanted);
     os_layer_read(layer, LAYER_STAMP, found, sizeof found);
-    return strcmp(wanted, found) == 0;
+    return strcmp(wanted, found) == 0 && os_reset_is_done(job->spec, layer);
 }
 
 static int record_base(const struct reconciliation *job, int layer, struct err *err)
@@ -325,7 +326,7 @@ static int record_base(const struct reconciliation *job, int layer, struct err *
 int os_reconcile_layer(const struct reconciliation *job, size_t index, struct err *err)
 {
     char inside[sizeof OVERLAY_SECOND "/"];
-    int layer, rc = ERR_NONE;
+    int layer, rc;
 
     snprintf(inside, sizeof inside, "%s/", overlay_layer_name(index));
     layer = os_layer_open_parent(job->home, inside, true);
@@ -334,7 +335,8 @@ int os_reconcile_layer(const struct reconciliation *job, size_t index, struct er
                        overlay_layer_name(index));
     if (layer < 0)
         return err_errno(err, ERR_IO, errno, "create $HOME/%s", inside);
-    if (!os_reconcile_is_done(job, layer) || job->spec->resets)
+    rc = os_reset_layer(job->spec, job->home, layer, err);
+    if (rc == ERR_NONE && (!os_reconcile_is_done(job, layer) || job->spec->resets))
         rc = rebase_layer(job, layer, err);
     if (rc == ERR_NONE)
         rc = record_base(job, layer, err);
@@ -445,17 +447,20 @@ out_after_source:
     return rc;
 }
 
-/* After a rollback, the old version gets back the code that it had changed. */
+/* After a rollback, the old version gets back the code that it had changed, and the files that
+ * a reset has taken from it. */
 static int take_back(const struct reconciliation *job, struct err *err)
 {
     int replaced = os_layer_open(job->home, OVERLAY_REPLACED);
-    char inputs[INPUTS_DIGITS + 1];
+    char inputs[INPUTS_DIGITS + 1], label[RESET_LABEL_MAX];
     int rc;
 
     if (replaced < 0)
         return ERR_NONE;
     snprintf(inputs, sizeof inputs, "%.*s", INPUTS_DIGITS, basename(job->spec->build));
     rc = merge_directory(job, replaced, inputs, err);
+    if (rc == ERR_NONE)
+        rc = merge_directory(job, replaced, os_reset_format_label(job->spec, label), err);
     close(replaced);
     (void)unlinkat(job->home, OVERLAY_REPLACED, AT_REMOVEDIR);
     return rc;

@@ -64,6 +64,16 @@ int os_volumes_fill(const struct overlay_spec *spec, struct err *err)
     return rc;
 }
 
+bool os_volumes_is_filled(const struct tree_entry *entry)
+{
+    int volume = S_ISDIR(entry->stat.st_mode) ? os_layer_open(entry->dir, entry->name) : -1;
+    bool has_mark = volume >= 0 && is_filled(volume);
+
+    if (volume >= 0)
+        close(volume);
+    return has_mark;
+}
+
 static int remove_whiteout(void *context, const struct tree_entry *entry, struct err *err)
 {
     (void)context;

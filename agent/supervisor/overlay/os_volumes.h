@@ -10,6 +10,8 @@
  * and no program may use it yet. Blocks. Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */
 int os_volumes_fill(const struct overlay_spec *spec, struct err *err);
 
+bool os_volumes_is_filled(const struct tree_entry *entry); /* of a layer */
+
 /* For an @entry of a layer that is not mounted: if it is a filled volume, makes it hide the image's
  * files, and returns WALK_SKIP. Errors: ERR_IO, ERR_NOSPACE. */
 int os_volumes_detach(const struct tree_entry *entry, struct err *err);

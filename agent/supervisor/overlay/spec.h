@@ -6,13 +6,14 @@
 
 /* Pointers are borrowed. */
 struct overlay_spec {
-    const char *build;         /* STATE/builds/results/ID; NULL: there is no overlay */
-    const char *home;          /* STATE/instances/INSTANCE */
-    const char *place;         /* of its layers in that folder (rules.h); NULL: "" */
-    const char *caches, *code; /* patterns for overlay_matches */
-    bool is_job;               /* it is stopped if it keeps another version from starting */
-    const char *volumes;       /* of an image, one on each line; NULL: the build is no image */
-    bool resets;               /* each mount discards the changes to the image's own files */
+    const char *build;          /* STATE/builds/results/ID; NULL: there is no overlay */
+    const char *home;           /* STATE/instances/INSTANCE */
+    const char *place;          /* of its layers in that folder (rules.h); NULL: "" */
+    const char *caches, *code;  /* patterns for overlay_matches */
+    bool is_job;                /* it is stopped if it keeps another version from starting */
+    const char *volumes;        /* of an image, one on each line; NULL: the build is no image */
+    bool resets;                /* each mount discards the changes to the image's own files */
+    const char *reset_revision; /* of an image (os_reset.h); may be NULL */
 };
 
 static inline const char *overlay_place(const struct overlay_spec *spec)

@@ -48,6 +48,7 @@ static const struct shim_field fields[] = {
     {"overlay_job", SHIM_BOOL, .offset = AT(sandbox.overlay.is_job)},
     {"overlay_volumes", SHIM_STRING, .offset = AT(sandbox.overlay.volumes)},
     {"overlay_resets", SHIM_BOOL, .offset = AT(sandbox.overlay.resets)},
+    {"overlay_reset_revision", SHIM_STRING, .offset = AT(sandbox.overlay.reset_revision)},
     {"locked", SHIM_STRING, .offset = AT(sandbox.locked)},
     {"folder", SHIM_STRINGS, .offset = AT(sandbox.folders), .max = SHIM_FOLDERS_MAX},
     {"folder_uid", SHIM_U32, .offset = AT(sandbox.folder_uid)},

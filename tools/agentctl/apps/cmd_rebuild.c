@@ -51,9 +51,8 @@ static int set_revision(const json_t *before, const struct desired_workload *w, 
 }
 
 static int commit_revision(const struct context *context, json_t *before,
-                           const struct desired_workload *w)
+                           const struct desired_workload *w, bool no_cache)
 {
-    bool no_cache = option_given(context, "--no-cache");
     char now[RFC3339_TEXT], subject[NODE_NAME_MAX + 64], path[DESIRED_PATH_MAX];
     struct text manifest = {0};
     json_t *files;
@@ -75,7 +74,7 @@ static int commit_revision(const struct context *context, json_t *before,
     return status;
 }
 
-static int cmd_rebuild(const struct context *context, int argc, char **argv)
+int apps_rebuild(const struct context *context, const char *workload, bool no_cache)
 {
     json_t *repository = NULL, *before = NULL;
     const struct desired_workload *owner = NULL;
@@ -83,18 +82,23 @@ static int cmd_rebuild(const struct context *context, int argc, char **argv)
     struct err err;
     int status;
 
-    if (argc != 1)
-        return usage("rebuild", "needs the name of one workload");
     if (apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err) ==
         ERR_NONE)
         desired = branch_read_for_change(context, &before, &err);
     if (desired != NULL)
-        owner = find_owner(desired, argv[0], &err);
-    status = owner != NULL ? commit_revision(context, before, owner) : fail(&err);
+        owner = find_owner(desired, workload, &err);
+    status = owner != NULL ? commit_revision(context, before, owner, no_cache) : fail(&err);
     desired_free(desired);
     json_decref(before);
     json_decref(repository);
     return status;
+}
+
+static int cmd_rebuild(const struct context *context, int argc, char **argv)
+{
+    if (argc != 1)
+        return usage("rebuild", "needs the name of one workload");
+    return apps_rebuild(context, argv[0], option_given(context, "--no-cache"));
 }
 
 static const struct command_option rebuild_options[] = {

@@ -32,9 +32,10 @@ static bool is_part_of(const char *subject, const char *name)
 static bool has_subject(const json_t *app_status, const char *subject)
 {
     static const char *const prefixes[] = {
-        TROUBLE_CRASHES,     TROUBLE_READ_ONLY,    TROUBLE_WRITES,
-        TROUBLE_NEWER_IMAGE, TROUBLE_RELOCATION,   TROUBLE_OPEN,
-        TROUBLE_BYPASS,      TROUBLE_PLAIN_SECRET, NULL};
+        TROUBLE_CRASHES,       TROUBLE_READ_ONLY,         TROUBLE_WRITES,
+        TROUBLE_NEWER_IMAGE,   TROUBLE_RELOCATION,        TROUBLE_OPEN,
+        TROUBLE_BYPASS,        TROUBLE_PLAIN_SECRET,      TROUBLE_NEWER_VERSION,
+        TROUBLE_IMAGE_UPDATED, TROUBLE_IMAGE_NOT_UPDATED, NULL};
     const json_t *workloads = json_object_get(app_status, "apps");
 
     for (const char *const *prefix = prefixes; *prefix != NULL; prefix++)

@@ -16,6 +16,7 @@ static job_work *find_kind(const char *name)
                  {JOBS_OFFSITE_BACKUP, offsite_backup_work},
                  {JOBS_K3S, k3s_work},
                  {JOBS_PAGE, page_work},
+                 {JOBS_IMAGES, images_work},
                  {JOBS_LOGIN, login_work},
                  {JOBS_OPENINGS, openings_work}};
 

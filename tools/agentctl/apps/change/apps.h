@@ -96,6 +96,9 @@ int apps_open_clone(char *path, char head[COMMIT_TEXT], struct err *err);
 /* Commits @tree there as the user, and checks it out. Errors: ERR_CONFLICT, ERR_IO. */
 int apps_commit_in_clone(const char *head, const char *tree, const char *message, struct err *err);
 
+/* cmd_rebuild.c: returns the exit status. */
+int apps_rebuild(const struct context *context, const char *workload, bool no_cache);
+
 /* cmd_releases.c: agentctl rollback APP [RELEASE]. */
 int apps_rollback(const struct context *context, int argc, char **argv);
 /* Commits a rollback to @release, and sets *@done to the agent's answer. If @done is NULL, it only

@@ -56,7 +56,7 @@ static uint64_t identify_image(const struct desired_workload *w)
     uint64_t hash = 0;
 
     if (image->dockerfile == NULL)
-        return image->inputs;
+        return hash64_string(image->files[0].url);
     for (size_t i = 0; i < image->env.count; i++)
         if (!is_sealed(image->env.pairs[i].value))
             hash += hash64_mix(hash64_string(image->env.pairs[i].name),

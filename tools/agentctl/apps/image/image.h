@@ -23,6 +23,11 @@ int image_change(const struct context *context, enum image_verb verb, const char
 int image_renew(const struct context *context, json_t *before, const struct desired *desired,
                 const char *app);
 
+int image_reset(const struct context *context, const char *name);        /* reset.c */
+int image_schedule(const struct context *context, const char *schedule); /* schedule.c; or NULL */
+int image_check(const struct context *context);                          /* check.c */
+int image_update_all(const struct context *context);                     /* update_all.c */
+
 /* show.c */
 int image_list(const struct context *context);
 int image_show(const struct context *context, const char *app_or_image);

@@ -249,7 +249,7 @@ int image_apply_setting_options(const struct context *context, const struct imag
 
 bool image_has_setting_option(const struct context *context)
 {
-    static const char *const others[] = {"--no-wait", "--key", NULL};
+    static const char *const others[] = {"--no-wait", "--key", "--all", NULL};
     const struct command_line *line = context->line;
 
     for (size_t i = 0; i < line->option_count; i++)

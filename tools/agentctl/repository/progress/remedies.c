@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/desired.h"
+#include "agent/desired/kinds.h"
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
 #include "tools/agentctl/generate/recipes/recipe.h"
@@ -39,6 +39,30 @@ static void print_advice(const struct context *context, const json_t *status, co
     json_decref(branch);
 }
 
+/* Docker would have started the new version without the files that earlier ones have created. */
+static void print_reset(const struct context *context, const json_t *cause, const char *prefix)
+{
+    const char *name = member_string(cause, "workload");
+    struct desired *branch, *running;
+    const struct desired_workload *failed, *before;
+
+    if (!member_is(cause, "code", "Exited") && !member_is(cause, "code", "NotReady"))
+        return;
+    branch = fetch_desired(context, "/v1/files?rev=branch", NULL, NULL);
+    running = fetch_desired(context, "/v1/files", NULL, NULL);
+    failed = desired_workload(branch, name);
+    before = desired_workload(running, name);
+    if (failed != NULL && failed->image != NULL && before != NULL && before->image != NULL &&
+        (failed->spec->reset_revision == NULL ||
+         text_equals(failed->spec->reset_revision, before->spec->reset_revision)))
+        fprintf(stderr,
+                "%sunlike Docker, Covey keeps what %s has written outside its volumes. If such a "
+                "file is the cause, try this change again without them: %s image reset %s\n",
+                prefix, name, suggest_program(), name);
+    desired_free(branch);
+    desired_free(running);
+}
+
 void remedies_print(const struct context *context, const json_t *status, const json_t *record,
                     const char *log, const char *prefix)
 {
@@ -47,6 +71,8 @@ void remedies_print(const struct context *context, const json_t *status, const j
 
     if (name_valid(app) && !verdict_has_earlier_version(status, record))
         print_advice(context, status, app, is_build ? "build.log" : "process.log", log, prefix);
+    else if (getenv(LIMITED_KEY_VARIABLE) == NULL)
+        print_reset(context, json_object_get(record, "cause"), prefix);
 }
 
 void remedies_print_timeout(const struct context *context, const json_t *record, const char *prefix)
