@@ -170,6 +170,17 @@ class Failures(UpdateTest):
         self.assertEqual(self.sh("blog-db", "cat /data/format"), "1")
         self.assertLessEqual({"first", *added}, set(self.notes("blog")))
 
+    def test_the_owner_decides_if_another_service_has_gone_on_writing(self) -> None:
+        web = self.registry.push("meter:1", converting(1))
+        recorder = self.registry.push("recorder:1", Image([images.base()], {
+            "Cmd": ["sh", "-c", "while date >>/readings; do sleep 1; done"],
+            "StopSignal": "SIGKILL"}))
+        self.push("meter", {"compose.yaml": f"services:\n  web: {{image: {web}, ports: ['80']}}\n"
+                                            f"  recorder: {{image: {recorder}}}\n"})
+        self.registry.push("meter:1", converting(1, "exit 1"))
+        self.assertIn("Covey leaves it to you", self.image("update", "meter", succeeds=False))
+        self.shell("rollback", "meter")
+
     def test_the_owner_decides_if_somebody_was_served(self) -> None:
         # It ends at its first note, and does not start with that.
         check = """! grep -q late /data/notes || exit 1

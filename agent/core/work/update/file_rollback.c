@@ -97,13 +97,25 @@ static bool may_roll_back(const struct desired *desired, const struct desired_wo
     return owner->replicas == 1;
 }
 
+/* One that serves no other container has work of its own, such as recording a sensor. */
+static bool works_by_itself(const struct desired *desired, const struct desired_workload *w)
+{
+    for (size_t i = 0; i < desired->workload_count; i++)
+        if (text_list_has(desired->workloads[i].depends_on, w->name))
+            return false;
+    return w->port_count == 0;
+}
+
 static bool is_closed(const struct work *work, const struct instance *owner)
 {
-    for (size_t i = 0; i < work->instance_count; i++) {
-        const struct instance *user = work->instances[i];
+    const struct desired *desired = work->core->desired;
 
-        if (user->workload != NULL && uses_folder(user->workload, owner->workload) &&
-            instance_is_alive(user) && has_clients(work->core->desired, user->workload))
+    for (size_t i = 0; i < work->instance_count; i++) {
+        const struct desired_workload *w = work->instances[i]->workload;
+        bool runs_on =
+            w != NULL && uses_folder(w, owner->workload) && instance_is_alive(work->instances[i]);
+
+        if (runs_on && (has_clients(desired, w) || works_by_itself(desired, w)))
             return false;
     }
     return true;
