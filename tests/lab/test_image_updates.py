@@ -71,7 +71,8 @@ class UpdateTest(ImageTest):
     @classmethod
     def start_tls(cls) -> None:
         folder = cls.flock.folder
-        tls = (f'tls: {{{{certificate: {folder}/certs/ca-certificates.crt, key: {folder}/tls.key}}}}')
+        files = f"certificate: {folder}/certs/ca-certificates.crt, key: {folder}/tls.key"
+        tls = "tls: {{" + files + "}}"
         cls.registry.start(WITH_TLS, SETTINGS.replace('{port}"', '{port}", ' + tls))
 
     def push_services(self, app: str, web: str, db: str) -> str:

@@ -71,7 +71,7 @@ static void on_note(void *context, struct agent_job *job, const char *line)
 
 static bool rolls_files_back(const struct agent_job *job)
 {
-    return job != NULL && text_equals(listing_text(job->spec.order, "type"), POINTS_ROLL_BACK);
+    return text_equals(listing_text(job->spec.order, "type"), POINTS_ROLL_BACK);
 }
 
 /* After a failure, the previous release starts on the files as they are. */
@@ -312,7 +312,7 @@ static json_t *describe_file_rollback(const struct call *call)
     for (size_t at = 0; node_next_file_request(call->runner->self->node, &at, &request);)
         if (strcmp(request.app, call->app) == 0)
             return json_pack("{s:b}", "done", false);
-    if (!rolls_files_back(call->job))
+    if (call->job == NULL || !rolls_files_back(call->job))
         return NULL;
     return json_pack("{s:b, s:s, s:O*}", "done", !agent_job_is_running(call->job), "error",
                      call->job->err.text, "commit", json_object_get(call->job->result, "failed"));
