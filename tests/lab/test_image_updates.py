@@ -196,6 +196,8 @@ httpd -p 80 -h /app; until grep -q late /data/notes; do usleep 20000; done; slee
                    "--no-wait")
         self.expect("late", "/", "2", LONG_S)
         self.add("late", "late")
+        eventually(lambda: "newer files" in self.shell("logs", "late").stdout,
+                   "the previous image has not started on the converted files", LONG_S)
         said = eventually(lambda: (text := self.shell("status", check=False).stdout)
                           and "restore late.0 " in text and text, self.pi1.headline, LONG_S)
         self.assertIn("Covey leaves it to you", said)

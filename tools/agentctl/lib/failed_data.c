@@ -143,8 +143,9 @@ static json_t *print_points(const struct context *context, const json_t *record,
 /* ---- files that go back by themselves (agent/core/work/update/file_rollback.h) ---- */
 
 struct file_rollback_wait {
-    const char *app, *prefix;
-    json_t *state; /* the last "fileRollback" of a node, or NULL */
+    const char *app;
+    const char *prefix; /* NULL: nothing is printed */
+    json_t *state;      /* the last "fileRollback" of a node, or NULL */
 };
 
 static enum wait_state check_file_rollback(struct wait *wait, struct err *err)
@@ -171,7 +172,7 @@ static enum wait_state check_file_rollback(struct wait *wait, struct err *err)
     json_decref(answers);
     if (own->state == NULL || member_true(own->state, "done"))
         return WAIT_DONE;
-    if (wait->checks == 0)
+    if (wait->checks == 0 && own->prefix != NULL)
         fprintf(stderr, "%sthe failed version has served nobody, so the files of %s go back too\n",
                 own->prefix, own->app);
     return wait_pending(err, "the files of %s are still being restored", own->app);
@@ -202,6 +203,16 @@ static bool await_file_rollback(const struct context *context, const json_t *rec
                 member_string(own.state, "error"));
     json_decref(own.state);
     return is_back;
+}
+
+static bool is_rolling_files_back(const struct context *context, const char *app)
+{
+    struct file_rollback_wait own = {.app = app};
+    struct err err;
+    enum wait_state state = check_file_rollback(&(struct wait){context, .subject = &own}, &err);
+
+    json_decref(own.state);
+    return state == WAIT_PENDING;
 }
 
 /* ---- what the commands print ---- */
@@ -264,9 +275,11 @@ void failed_data_print_status(const struct context *context, const json_t *statu
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
         bool was_tried = folder->state == LISTING_IN_USE && folder->copy_before != 0;
+        const json_t *workload = member_find(workloads, "name", folder->workload);
 
         if (was_tried && !listing_has_name(named, folder->workload) &&
-            is_down_after_failure(status, member_find(workloads, "name", folder->workload))) {
+            is_down_after_failure(status, workload) &&
+            !is_rolling_files_back(context, member_string(workload, "app"))) {
             printf("\nIf %s stays down after its rollback:\n", folder->workload);
             print_folder(stdout, folder, "  ");
         }
