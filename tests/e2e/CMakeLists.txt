@@ -22,7 +22,9 @@ set_tests_properties(e2e.app_view PROPERTIES LABELS e2e TIMEOUT 1200
 # A device that has signed in does an app's daily work, at a phone's width.
 add_test(NAME e2e.page_actions
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_page_actions.py $<TARGET_FILE_DIR:agentd>)
-set_tests_properties(e2e.page_actions PROPERTIES LABELS e2e TIMEOUT 1200
+add_test(NAME e2e.page_add_app
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_page_add_app.py $<TARGET_FILE_DIR:agentd>)
+set_tests_properties(e2e.page_actions e2e.page_add_app PROPERTIES LABELS e2e TIMEOUT 1200
                      ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
 
 # The demonstration with everything that watches it.

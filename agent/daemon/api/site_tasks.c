@@ -97,7 +97,8 @@ static void reply_task(struct api *api, struct http_request *request, const stru
 {
     struct page_task task = describe_task(job);
     bool prints_data = task.action->result != ACTION_MESSAGES;
-    bool has_data = prints_data && task.state == PAGE_TASK_SUCCEEDED;
+    bool is_refusal = task.action->result == ACTION_DEPLOYMENT && task.state == PAGE_TASK_FAILED;
+    bool has_data = (prints_data && task.state == PAGE_TASK_SUCCEEDED) || is_refusal;
     char *data = has_data ? read_data(job, &task.data_size) : NULL;
     char *output = agent_job_read(job, prints_data ? AGENT_JOB_MESSAGES : AGENT_JOB_OUTPUT, 0,
                                   JOBS_COMMAND_OUTPUT_MAX, NULL);

@@ -6,7 +6,15 @@
 #define DRY_RUN "--dry-run"
 #define LOSES_NEWER "What it has written since then is replaced. You can undo that."
 
+/* What an app of a store asks, and the answers to a refusal. page_add_app.c has their forms. */
+#define CHOICES "--publish {ports} --folders {own} {variable} "
+#define ANSWERS "--set {setting} --set {folders} --json"
+
 /* clang-format off */
+#define CHOICE_FIELDS                                                                              \
+    {"ports", .is_optional = true}, {"own", .is_optional = true}, {"variable", .is_optional = true}
+#define ANSWER_FIELDS {"setting", .is_optional = true}, {"folders", .is_optional = true}
+
 static const struct action actions[] = {
     {ACTION_LINE_FIELD, "Run it", "", .question = "Run this command?"},
 
@@ -101,6 +109,26 @@ static const struct action actions[] = {
     {"destroy", "Remove the app", "destroy {app}", ACTION_REMOVAL, .consent = "--yes",
      .question = "Remove {app}? It stops, and loses its names and settings. Its data is kept."},
 
+    {"search", "Search the stores", "store search {words} --json", ACTION_NEW_APP,
+     .fields = {{"words", "Words, or none for all apps", "music", .is_optional = true}},
+     .result = ACTION_STORE_APPS, .only_shows = true},
+    {"store-app", "An app of a store", "store show {entry} --json", .result = ACTION_STORE_APP,
+     .only_shows = true},
+    {"install", "Install it", "add {entry} --name {app} " CHOICES ANSWERS,
+     .fields = {CHOICE_FIELDS, ANSWER_FIELDS}, .result = ACTION_DEPLOYMENT},
+    {"store-update", "Update it", "add {entry} --name {app} --update " CHOICES ANSWERS,
+     .fields = {CHOICE_FIELDS, ANSWER_FIELDS}, .result = ACTION_DEPLOYMENT,
+     .question = "Replace the Compose file of {app}, and any edit of it, with the store's?"},
+    {"compose", "Run the Compose file", "compose up {app} --new " ANSWERS, ACTION_NEW_APP,
+     .fields = {{"app", "Name of the app", .example = "wiki"},
+                {"file", "Its Compose file", "services:", .type = ACTION_TEXT_AREA},
+                {"env", "Its .env, if it has one", "NAME=value", ACTION_TEXT_AREA, true},
+                ANSWER_FIELDS}, .input = "file", .env = "env", .result = ACTION_DEPLOYMENT},
+    {"compose-show", "Edit its Compose file", "compose show {app} --json", ACTION_FILES,
+     .needs = ACTION_IF_COMPOSE, .result = ACTION_COMPOSE_FILE, .only_shows = true},
+    {"compose-edit", "Deploy this file", "compose up {app} " ANSWERS,
+     .fields = {{"file", .type = ACTION_TEXT_AREA}, ANSWER_FIELDS}, .input = "file", .env = "env",
+     .result = ACTION_DEPLOYMENT},
     {"catalogue", "Show the catalogue", "add", ACTION_NEW_APP, .only_shows = true},
     {"add", "Add from the catalogue", "add {entry} --for {user}", ACTION_NEW_APP,
      .fields = {{"entry", "Entry", .example = "postgres"},
@@ -108,6 +136,9 @@ static const struct action actions[] = {
     {"add-image", "Run the image", "image add {app} {image}", ACTION_NEW_APP,
      .fields = {{"app", "Name of the app", .example = "git"},
                 {"image", "Image", .example = "gitea/gitea:1.22"}}},
+    {"store", "Connect the store", "store add {url} --json", ACTION_NEW_APP,
+     .result = ACTION_STORE,
+     .fields = {{"url", "The Git repository of a store", .example = "https://github.com/..."}}},
 };
 /* clang-format on */
 

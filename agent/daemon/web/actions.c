@@ -172,7 +172,8 @@ static int take_field(struct action_call *call, const json_t *form, const char *
                       bool begins_word, struct err *err)
 {
     const struct action_field *field = find_field(call->action, name);
-    const char *label = field != NULL ? field->label : name, *value = form_get(form, name);
+    const char *label = field != NULL && field->label != NULL ? field->label : name,
+               *value = form_get(form, name);
     size_t length;
 
     /* A phone's keyboard adds a space after a word. */
@@ -282,6 +283,19 @@ static void write_line(struct action_call *call)
     text_free(&line);
 }
 
+/* Errors: ERR_NOMEM. */
+static int append_env(const struct action *action, json_t *form, struct err *err)
+{
+    const char *env = action->env != NULL ? form_get(form, action->env) : "";
+
+    if (env[strspn(env, " \r\n")] != '\0' &&
+        json_object_set_new(form, action->input,
+                            json_sprintf("%s--- .env\n%s", form_get(form, action->input), env)) !=
+            0)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return ERR_NONE;
+}
+
 int action_prepare(json_t *form, struct action_call *call, struct err *err)
 {
     const char *id = form_get(form, "action"), *line = form_get(form, ACTION_LINE_FIELD);
@@ -292,6 +306,8 @@ int action_prepare(json_t *form, struct action_call *call, struct err *err)
     *call = (struct action_call){action, .words = json_array(), .input = "", .form = json_object()};
     if (action == NULL)
         return err_set(err, ERR_INVALID, "The page has no such action. Reload it.");
+    if (append_env(action, form, err) != ERR_NONE)
+        return ERR_NOMEM;
     rc = action->words[0] != '\0' ? take_row(call, form, err) : take_line(call, line, err);
     call->step = choose_step(call, form_get(form, ACTION_CONFIRMED_FIELD)[0] != '\0');
     if (rc == ERR_NONE && call->step == ACTION_PREVIEW)

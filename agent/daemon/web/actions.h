@@ -8,7 +8,7 @@
 #include "proto/base/access_key.h"
 #include "proto/base/err.h"
 
-#define ACTION_FIELDS_MAX 3
+#define ACTION_FIELDS_MAX 6
 #define ACTION_LINE_MAX 256    /* bytes of a command as it is shown, or as advice names it */
 #define ACTION_SUMMARY_MAX 100 /* and as an event has it */
 #define ACTION_VALUE_MAX 16384 /* bytes of a field that becomes an argument */
@@ -35,7 +35,8 @@ enum action_group {
 enum action_need {
     ACTION_IF_RUNNING = 1 << 0,
     ACTION_IF_STOPPED = 1 << 1,
-    ACTION_IF_IMAGE = 1 << 2
+    ACTION_IF_IMAGE = 1 << 2,
+    ACTION_IF_COMPOSE = 1 << 3
 };
 
 enum action_field_type {
@@ -50,13 +51,19 @@ enum action_field_type {
 
 enum action_result { /* what the command prints */
                      ACTION_MESSAGES,
-                     ACTION_LISTING, /* of files APP list {path} */
-                     ACTION_FILE,    /* of files APP get {path} */
+                     ACTION_LISTING,    /* of files APP list {path} */
+                     ACTION_FILE,       /* of files APP get {path} */
+                     ACTION_STORE_APPS, /* this and the following ones are JSON, for page_add_app.c
+                                         */
+                     ACTION_STORE_APP,
+                     ACTION_STORE,
+                     ACTION_COMPOSE_FILE,
+                     ACTION_DEPLOYMENT, /* also if it has failed */
 };
 
 struct action_field {
-    const char *name; /* NULL after the last */
-    const char *label;
+    const char *name;    /* NULL after the last */
+    const char *label;   /* NULL: only the form after a result has this field */
     const char *example; /* may be NULL */
     enum action_field_type type;
     bool is_optional;
@@ -73,6 +80,7 @@ struct action {
     unsigned needs; /* a set of enum action_need */
     struct action_field fields[ACTION_FIELDS_MAX + 1];
     const char *input;    /* the field that becomes standard input, or NULL */
+    const char *env;      /* a field that follows it as a .env does for compose up, or NULL */
     const char *question; /* is asked first, and names what may be lost; or NULL */
     const char *preview;  /* an option with which the command runs before the question, or NULL */
     const char *consent;  /* an option that is added once the question is answered, or NULL */

@@ -99,6 +99,8 @@ static void put_field(struct html *html, const struct page *page, const struct a
 {
     const char *required = field->is_optional ? "" : " required";
 
+    if (field->label == NULL)
+        return;
     html_put(html, "<label>%s", field->label);
     if (field->type == ACTION_NODE)
         put_nodes(html, page->status, field->name);
@@ -198,6 +200,8 @@ static unsigned find_facts(const struct page *page)
         facts |= own->off ? ACTION_IF_STOPPED : ACTION_IF_RUNNING;
         if (w != NULL && w->image != NULL)
             facts |= ACTION_IF_IMAGE;
+        if (w != NULL && w->container != NULL)
+            facts |= ACTION_IF_COMPOSE;
     }
     return (facts & ACTION_IF_RUNNING) != 0 ? facts & ~(unsigned)ACTION_IF_STOPPED : facts;
 }

@@ -142,11 +142,13 @@ static void put_task(struct html *html, const struct page *page, const struct pa
     html_put(html, "<p id=\"state\" role=\"status\" data-state=\"%s\">", look.tone);
     html_badge(html, look.tone, look.symbol, look.word);
     html_put(html, " <code>%s</code></p>", task->line);
-    if (task->output != NULL && task->output[0] != '\0')
+    if (task->output != NULL && task->output[0] != '\0' && !page_add_app_explains(task))
         html_put(html, "<pre class=\"output\" data-key=\"output\" data-calm>\n%s</pre>",
                  task->output);
     put_problem(html, task->problem);
-    if (task->data != NULL)
+    if (task->action->result >= ACTION_STORE_APPS)
+        page_add_app(html, page, task);
+    else if (task->data != NULL)
         page_files(html, task);
     if (asks_now(task)) {
         put_question(html, page, task);

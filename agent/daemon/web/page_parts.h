@@ -50,6 +50,10 @@ void page_new_app(struct html *html, const struct page *page);
 /* page_files.c: task->data, as a listing or as a file. */
 void page_files(struct html *html, const struct page_task *task);
 
+/* page_add_app.c: task->data, if it is of a store or a Compose file, with the next form. */
+void page_add_app(struct html *html, const struct page *page, const struct page_task *task);
+bool page_add_app_explains(const struct page_task *task); /* all that its output says */
+
 /* page_dialogs.c */
 const char *page_dialog_title(const struct page_dialog *dialog);
 void page_dialog(struct html *html, const struct page *page, const struct page_dialog *dialog);
