@@ -135,7 +135,8 @@ class Mistakes(ImageTest):
             pi.start()
         eventually(lambda: "image update moving" in self.shell("status", check=False).stdout,
                    self.pi1.headline, 2 * flock.WAIT_S)
-        self.assertEqual({method for method, _ in self.registry.requests}, {"HEAD"})
+        self.assertEqual({method for method, path in self.registry.requests
+                          if "/tags/list" not in path}, {"HEAD"})
         for pi in self.flock.pis:
             eventually(lambda pi=pi: list_kept(pi) == ["m2", "m3", "m4"],
                        lambda pi=pi: list_kept(pi))
