@@ -95,6 +95,11 @@ class PageActions(PhoneTest):
         self.push("shop", {"version": "two"})
         self.act("Roll back", asks="previous release")
         self.assertEqual(self.inside("shop", "cat version"), "one")
+        self.act("Change the setting", key="processes.worker", value="sleep infinity")
+        web, worker = self.pids("shop"), self.pids("shop-worker")
+        self.assertIn("Back to shop", self.act("Restart: shop-worker"))
+        self.assertEqual((self.pids("shop"), self.pids("shop-worker") & worker), (web, set()))
+        self.act("Reset the setting", key="processes.worker")
 
     def test_3_long_work_goes_on_without_the_page(self):
         self.push("shop", {

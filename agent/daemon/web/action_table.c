@@ -37,7 +37,8 @@ static const struct action actions[] = {
      .question = "Sign the device {id} out? It then needs a new link."},
 
     {"start", "Start", "start {app}", ACTION_DAILY, .needs = ACTION_IF_STOPPED},
-    {"restart", "Restart", "restart {app}", ACTION_DAILY, .needs = ACTION_IF_RUNNING},
+    {"restart", "Restart", "restart {app}", ACTION_DAILY, .needs = ACTION_IF_RUNNING,
+     .is_per_workload = true},
     {"stop", "Stop", "stop {app}", ACTION_DAILY, .needs = ACTION_IF_RUNNING,
      .question = "Stop {app} until you start it again? Its data stays."},
     {"backup", "Back up now", "data backup {app} --with-db", .group = ACTION_DAILY},
@@ -96,7 +97,7 @@ static const struct action actions[] = {
      .question = "Move {app} to {node} with its data? It stops for a moment."},
 
     {"browse", "Browse its data", "files {app} list ~/", ACTION_FILES, .result = ACTION_LISTING,
-     .only_shows = true},
+     .only_shows = true, .is_per_workload = true},
     {"list", "Open the folder", "files {app} list {path}", ACTION_FILES, .result = ACTION_LISTING,
      .fields = {{"path", "Another folder", .example = "/config"}}, .only_shows = true},
     {"open", "Open the file", "files {app} get {path}", .result = ACTION_FILE, .only_shows = true},

@@ -85,8 +85,9 @@ struct action {
     const char *preview;  /* an option with which the command runs before the question, or NULL */
     const char *consent;  /* an option that is added once the question is answered, or NULL */
     enum action_result result;
-    bool only_shows; /* it changes nothing, so it makes no event */
-    bool is_rescue;  /* the headline has a large button for it */
+    bool only_shows;      /* it changes nothing, so it makes no event */
+    bool is_per_workload; /* an app has a form for each, with that one's name as {app} */
+    bool is_rescue;       /* the headline has a large button for it */
 };
 
 const struct action *action_at(size_t index);     /* NULL after the last */

@@ -165,6 +165,42 @@ static bool has_offer(const struct offer *offer, enum action_group group)
     return false;
 }
 
+/* @workload is named on the button, unless it is NULL. */
+static void put_form(struct html *html, const struct page *page, const struct action *action,
+                     const json_t *hidden, const char *workload)
+{
+    page_form_begin(html, action, hidden);
+    for (const struct action_field *field = action->fields; field->name != NULL; field++)
+        put_field(html, page, field);
+    html_put(html, "<button>%s%s%s</button></form>", action->label, workload != NULL ? ": " : "",
+             workload);
+}
+
+/* The next workload of the app that is neither a job nor of k3s. */
+static const struct status_app *next_service(const struct page *page,
+                                             const struct status_app *previous)
+{
+    do
+        previous = page_next_workload(page, previous);
+    while (previous != NULL && (previous->schedule != NULL || previous->object != NULL));
+    return previous;
+}
+
+static void put_workload_forms(struct html *html, const struct page *page,
+                               const struct action *action)
+{
+    const struct status_app *first = next_service(page, NULL);
+    bool has_several = first != NULL && next_service(page, first) != NULL;
+
+    for (const struct status_app *w = first; w != NULL; w = next_service(page, w)) {
+        json_t *hidden = json_pack("{s:s}", "app", w->name);
+
+        if (!w->off || (action->needs & ACTION_IF_RUNNING) == 0)
+            put_form(html, page, action, hidden, has_several ? w->name : NULL);
+        json_decref(hidden);
+    }
+}
+
 static void put_forms(struct html *html, const struct offer *offer, enum action_group group)
 {
     for (size_t i = 0; action_at(i) != NULL; i++) {
@@ -172,10 +208,10 @@ static void put_forms(struct html *html, const struct offer *offer, enum action_
 
         if (!is_offered(offer, action, group))
             continue;
-        page_form_begin(html, action, offer->hidden);
-        for (const struct action_field *field = action->fields; field->name != NULL; field++)
-            put_field(html, offer->page, field);
-        html_put(html, "<button>%s</button></form>", action->label);
+        if (action->is_per_workload)
+            put_workload_forms(html, offer->page, action);
+        else
+            put_form(html, offer->page, action, offer->hidden, NULL);
     }
 }
 

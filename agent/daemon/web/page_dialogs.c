@@ -102,8 +102,12 @@ void page_running_tasks(struct html *html, const struct page *page)
 static void put_way_back(struct html *html, const struct page *page, const struct page_task *task,
                          const char *words)
 {
+    const struct desired *desired = page->status->desired;
     const char *app = form_get(task->form, "app");
+    const struct desired_workload *w = desired != NULL ? desired_workload(desired, app) : NULL;
 
+    if (w != NULL && !page_has_app(page->status, app))
+        app = w->app;
     if (page_has_app(page->status, app))
         html_put(html, "<a class=\"button\" href=\"" PAGE_APP_PATH "%s\">%s %s</a>", app, words,
                  app);
