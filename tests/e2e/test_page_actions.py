@@ -34,8 +34,11 @@ class PageActions(PhoneTest):
             self.press(self.page.evaluate("document.querySelector('[name=confirmed]').textContent"))
         return self.finish()
 
-    def home(self):
-        node = self.pi1.app("shop")["instances"][0]["node"]
+    def count_current_copies(self):
+        return self.shell("data").stdout.count("up to date")
+
+    def home(self, app="shop"):
+        node = self.pi1.app(app)["instances"][0]["node"]
         return next(pi for pi in self.flock.pis if pi.name == node)
 
     def test_0_a_link_signs_in(self):
@@ -164,21 +167,29 @@ class PageActions(PhoneTest):
         lost = self.flock.other(self.home())
         self.act("Move it", asks=f"Move shop to {lost.name}", node=lost.name)
         self.assertEqual(self.home(), lost)
+        self.push("blog", PLAIN)
+        self.inside("blog", "echo c > ~/note")
+        eventually(lambda: self.count_current_copies() == 2, "blog has no current copy")
+        if self.home("blog") != lost:
+            self.shell("data", "move", "blog", lost.name)
         self.flock.hand_to(lost)
         self.page.open(f"{ORIGIN}/")
-        eventually(lambda: "up to date" in self.shell("data").stdout, "there is no current copy")
+        eventually(lambda: self.count_current_copies() == 2, "a current copy is missing")
         self.flock.power_off(lost)
-        self.page.until("document.querySelector('.rescue button')", self.text, 180)
+        self.await_text("Bring the apps back")
         self.await_text(f"seen from {self.flock.other(lost).name}")
         self.look("pi-off")
         alert = eventually(lambda: self.flock.other(lost).items("alerts"), "there is no alert")[0]
         self.assertEqual(alert["annotations"]["page"], f"{ORIGIN}/")
-        self.press(self.page.evaluate("document.querySelector('.rescue button').textContent"))
-        self.assertIn("shop", self.finish("idle"))
+        self.press("Bring the apps back")
+        preview = self.finish("idle")
+        for app in "shop", "blog":
+            self.assertRegex(preview, rf"{app}\.0 would start .* behind")
         self.look("pi-off-preview")
-        self.press(self.page.evaluate("document.querySelector('[name=confirmed]').textContent"))
+        self.press("Bring the apps back")
         self.finish()
         self.look("pi-off-result")
+        self.assertEqual(self.inside("blog", "cat ~/note"), "c")
         self.assertEqual(self.inside("shop", "cat ~/note"), "b")
 
     def test_7_removing_and_signing_out(self):

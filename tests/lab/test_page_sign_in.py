@@ -216,6 +216,8 @@ class SignIn(PageTest):
             pi.start()
         eventually(kept.is_signed_in, "the device is not known after a restart of both agents")
         self.assertFalse(lost.is_signed_in())
+        self.flock.must(self.flock.owner(), "upgrade", "--force")
+        eventually(kept.is_signed_in, "the device is not known after an upgrade")
 
     def test_9_a_command_runs_as_the_owner_of_the_repository(self):
         (self.pi1.state / ".ssh/authorized_keys").unlink()
