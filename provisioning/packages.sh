@@ -22,7 +22,7 @@ packages_of() {
     run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd qrencode ;;
     demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \
         dnsmasq-base python3-venv e2fsprogs && packages_of images ;; # demo.sh adds openssh-server and docker-registry, without their services
-    images) echo skopeo umoci buildah netavark crun tini ;; # a Pi installs them when it first needs them
+    images) echo skopeo umoci buildah netavark crun tini ;; # the first two make the demo's image; a Pi installs the others
     monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
         packages_of demo && packages_of monitoring && packages_of picture && packages_of download && echo sudo

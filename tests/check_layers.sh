@@ -46,7 +46,7 @@ agent/runtime
 agent/daemon/web agent/supervisor/instance agent/network/vip agent/runtime/jobs
 agent/deploy/git agent/supervisor/logs agent/data/folders agent/data/disks agent/deploy/prerequisites agent/k3s/storage
 agent/supervisor/logs/ship agent/cluster/link agent/cluster/persist agent/deploy/builds
-agent/cluster/trust agent/data/copy agent/network/certificates
+agent/cluster/trust agent/data/copy agent/deploy/builds/peers agent/network/certificates
 agent/k3s/install agent/k3s/manifest
 agent/k3s/client agent/k3s/rules
 agent/k3s/reconcile

@@ -30,7 +30,7 @@ ON_DEBIAN_13=(
     lab.{push,remote} unit.git                             # Git
     lab.safe_app                                           # Python, pip and rsync
     lab.once                                               # nftables
-    lab.{images,compose,dockerfile}                        # skopeo, umoci, buildah and crun
+    lab.{images,compose,dockerfile}                        # buildah and crun
 )
 
 # ---- downloads and builds ----

@@ -23,6 +23,7 @@
  *   certifier       issues and renews the certificates of Routes
  *   proxy            configures HAProxy
  *   copier          copies data folders, and makes backups
+ *   peer_images     gets images from other Pis, and sends them
  *   executor        executes the effects of the node's state machine
  *   data            moves, restores and removes data folders
  *   relocator       moves data between the card and a disk
@@ -45,6 +46,7 @@
 #include "agent/daemon/system/uv_updater.h"
 #include "agent/data/roots/uv_relocator.h"
 #include "agent/data/uv_offsite_runner.h"
+#include "agent/deploy/builds/peers/uv_peer_images.h"
 #include "agent/network/certificates/uv_certifier.h"
 #include "agent/network/proxy/uv_proxy.h"
 
@@ -73,6 +75,7 @@ struct agent {
     struct certifier certifier;
     struct proxy proxy;
     struct copier copier;
+    struct peer_images peer_images;
     struct executor executor;
     struct data_runner data;
     struct relocator relocator;

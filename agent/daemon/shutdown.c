@@ -89,6 +89,7 @@ void agent_close(struct agent *agent)
     uv_sync_close(agent->repository.sync);
     wire_close(&agent->wire);
     uv_jobs_close(&agent->jobs);
+    peer_images_close(&agent->peer_images);
     job_table_close(&agent->job_table);
     opening_watch_close(&agent->openings);
     image_watch_close(&agent->images);

@@ -101,6 +101,7 @@ static void on_periodic(uv_timer_t *timer)
     os_backup_format_warning(agent->self.config->state_dir, os_clock_wall_ms() / 1000,
                              agent->self.name, agent->self.backup, sizeof agent->self.backup);
     copier_check(&agent->copier);
+    peer_images_check(&agent->peer_images);
     if (agent->self.node != NULL) {
         job_queue_set_obstacles(&agent->jobs.queue, node_obstacles(agent->self.node),
                                 os_clock_now());
@@ -308,6 +309,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                             .certificates_context = &a->certifier,
                             .copy = copier_serve,
                             .copy_context = &a->copier,
+                            .image = peer_images_serve,
+                            .image_context = &a->peer_images,
                             .udp = -1};
     a->trust = (struct trust){
         self, journal, queue, &a->persist, &a->wire, .activate = agent_enter, .context = a};
@@ -373,6 +376,10 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->executor.enforcer =
         (struct enforcer){self, queue, &a->proxy, .instances = &a->executor.instances};
     a->executor.builder.image_program = a->image_program;
+    a->peer_images =
+        (struct peer_images){&a->executor.builder, &a->wire, .carrier = a->data_program};
+    a->executor.builder.ask_peers = peer_images_ask;
+    a->executor.builder.peers_context = &a->peer_images;
     a->executor.builder.admit = enforcer_admit_build;
     a->executor.builder.admit_context = &a->executor.enforcer;
     a->upgrade = (struct upgrade){self,           journal,        &a->persist,

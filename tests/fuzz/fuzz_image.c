@@ -1,4 +1,4 @@
-/* All that a registry or an image's author decides: names, headers, JSON, listings and accounts. */
+/* All that a registry or an image's author decides: names, headers, JSON and accounts. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,14 +16,12 @@ static void read_text(const char *text)
     char value[IMAGE_NAME_MAX];
     struct image_name name, again;
     struct bundle_user user;
-    uint64_t bytes = 0;
 
     if (image_name_parse(text, &name, NULL) == ERR_NONE &&
         (image_name_parse(image_name_format(&name, value), &again, NULL) != ERR_NONE ||
          !image_name_has_same_registry(&name, &again)))
         abort();
     (void)distribution_read_challenge(text, "realm", value, sizeof value);
-    (void)distribution_check_layer(text, &bytes, NULL);
     (void)bundle_parse_signal(text);
     if (bundle_find_user("git", text, text, &user, NULL) == ERR_NONE &&
         (user.uid >= ID_BLOCK_SIZE || user.gid >= ID_BLOCK_SIZE))
@@ -56,12 +54,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *text = strndup(size > 0 ? (const char *)data : "", size);
     json_t *document = text != NULL ? json_loads(text, 0, NULL) : NULL;
     const char *digest = distribution_choose(document, "armhf");
-    struct distribution_sizes sizes;
+    uint64_t bytes;
 
     if (text == NULL || (digest != NULL && !image_digest_is_valid(digest)))
         abort(); /* it becomes part of a URL */
     read_text(text);
-    (void)distribution_check_manifest(document, &sizes, NULL);
+    (void)distribution_check_manifest(document, &bytes, NULL);
     read_config(document);
     json_decref(document);
     free(text);

@@ -67,7 +67,7 @@ class Mistakes(ImageTest):
         self.image("update", "own")
         self.assertEqual((self.get("open"), self.get("own")), ("open", "newer"))
         seen = [self.in_cluster("log", "-p"),
-                self.shell("builds", "own", "--log", check=False).stdout,
+                self.shell("builds", "own", check=False).stdout,
                 self.sh("own", "env"), *(pi.log.read_text() for pi in self.flock.pis)]
         self.assertNotIn(LOGIN[1], "".join(seen))
 
@@ -78,7 +78,7 @@ class Mistakes(ImageTest):
         self.refused("rate limit", "update", "notes", newer)
         self.registry.fault = "cut off"
         self.image("update", "notes", newer, "--no-wait")
-        eventually(lambda: "unexpected EOF" in self.shell("status", check=False).stdout,
+        eventually(lambda: "was cut off" in self.shell("status", check=False).stdout,
                    self.pi1.headline)
         self.assertEqual(self.get("notes"), "1")
         self.registry.fault = ""
@@ -94,7 +94,7 @@ class Mistakes(ImageTest):
                        self.registry.push(f"notes:{tag}", images.dropping().changed(layer)))
         for size in 1000, 6 << 20:  # the kernel stops the larger one
             larger = images.dropping().changed(Layer().add("/noise", os.urandom(size)))
-            self.fails(r"has \d+ bytes, and not the 10 ", self.registry.push(
+            self.fails("has more than the 10 bytes", self.registry.push(
                 "notes:size", larger, edit_layers=lambda layers: layers[-1].update(size=10)))
 
         # A symbolic link may point anywhere, because it is followed inside the image.
@@ -115,6 +115,11 @@ class Mistakes(ImageTest):
         eventually(lambda: re.search(r"needs 30\d.* MiB, and the card has room for",
                                      self.shell("status", check=False).stdout), self.pi1.headline)
         self.shell("rollback", "notes")
+
+    def test_an_image_that_can_never_fit_fails_at_once(self) -> None:
+        self.fails("the whole card has|may have at most", self.registry.push(
+            "notes:huge", images.dropping(),
+            edit_layers=lambda layers: layers[-1].update(size=20 << 30)))
 
     def test_a_moved_tag_is_reported_and_old_images_are_removed(self) -> None:
         name = self.registry.push("moving:1", images.dropping("m0"), port=FAULTY)

@@ -1,8 +1,8 @@
 /* Requests between agents over the TCP link. A request is one line of text: "bundle HAVE WANT"
  * (HAVE is "-" for none), "move ADDRESS NODE", "logs …" (see agent/supervisor/logs/os_pages.h),
  * "ask NAME {…}" (answered by daemon/api), "seal SECRET" (answered by trust/reseal.c),
- * "certificates" (see agent/network/certificates/entries.h), or "copy …" (see
- * agent/data/copy/request.h). */
+ * "certificates" (see agent/network/certificates/entries.h), "copy …" (see
+ * agent/data/copy/request.h), or "image …" (see agent/deploy/builds/peers). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -154,6 +154,8 @@ static void serve_request(void *context, node_id peer, const uint8_t *request, s
         serve_certificates(context, peer, ticket);
     } else if (strncmp(line, "copy ", 5) == 0) {
         r.wire->copy(r.wire->copy_context, peer, line, ticket);
+    } else if (strncmp(line, "image ", 6) == 0) {
+        r.wire->image(r.wire->image_context, peer, line, ticket);
     } else if (sscanf(line, "bundle %40s %40s", r.have, r.want) == 2) {
         if (strcmp(r.have, "-") == 0)
             r.have[0] = '\0';

@@ -50,6 +50,9 @@ struct wire {
     /* Serves a peer's request for a transfer of files, and answers @ticket. */
     void (*copy)(void *context, node_id peer, const char *request, struct link_request *ticket);
     void *copy_context;
+    /* Likewise, for an image. */
+    void (*image)(void *context, node_id peer, const char *request, struct link_request *ticket);
+    void *image_context;
     struct worker *git; /* reads bundles and logs for peers; borrowed, as is repo */
     const struct git_repo *repo;
 

@@ -30,10 +30,11 @@ struct listing {
 static json_t *item_json(const char *id, const char *workload, const char *state, bool used,
                          const char *message, const struct result_info *info)
 {
-    return json_pack("{s:s, s:s, s:s, s:b, s:o, s:I, s:I, s:o}", "id", id, "workload", workload,
-                     "state", state, "inUse", used, "message", text_json(message), "bytes",
-                     (json_int_t)info->bytes, "durationMs", (json_int_t)info->duration_ms,
-                     "finished", status_json_time(info->finished));
+    return json_pack("{s:s, s:s, s:s, s:b, s:o, s:I, s:I, s:o, s:o*}", "id", id, "workload",
+                     workload, "state", state, "inUse", used, "message", text_json(message),
+                     "bytes", (json_int_t)info->bytes, "durationMs", (json_int_t)info->duration_ms,
+                     "finished", status_json_time(info->finished), "fromPeer",
+                     text_equals(info->cause, RESULTS_RECEIVED) ? json_true() : NULL);
 }
 
 static const char *name_state(const struct plan_item *item)
@@ -79,12 +80,16 @@ json_t *api_answer_builds(struct api *api, const json_t *arguments, struct err *
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
         struct result_info info;
+        json_t *listed;
 
         if (is_listed(plan, i, item->id))
             continue;
         (void)results_read(state_dir, item->id, &info);
-        json_array_append_new(listing.items, item_json(item->id, item->workload, name_state(item),
-                                                       true, item->shown.reason, &info));
+        listed = item_json(item->id, item->workload, name_state(item), true,
+                           info.ready ? info.cause : item->shown.reason, &info);
+        if (item->job.is_running && item->awaits_peer)
+            json_object_set_new(listed, "fromPeer", json_true());
+        json_array_append_new(listing.items, listed);
     }
     results_list(state_dir, add_unused, &listing);
     return json_pack("{s:o}", "items", listing.items);
@@ -130,14 +135,6 @@ static ssize_t measure_lines(const char *text, ssize_t len)
     return len == LOG_TAIL_BYTES ? len : 0;
 }
 
-static bool is_running(const struct plan *plan, const char *id)
-{
-    for (size_t i = 0; i < plan->count; i++)
-        if (plan->items[i].job.is_running && strcmp(plan->items[i].id, id) == 0)
-            return true;
-    return false;
-}
-
 /* The file @fd at @offset, without a line that is still growing; or with -1, its last lines. */
 static json_t *read_log(int fd, const char *path, off_t offset, bool grows)
 {
@@ -181,7 +178,7 @@ json_t *api_answer_build_log(struct api *api, const json_t *arguments, struct er
         return NULL;
     }
     document = read_log(fd, path, from != NULL ? (off_t)json_integer_value(from) : -1,
-                        is_running(&api->executor->builder.plan, id));
+                        plan_is_running(&api->executor->builder.plan, id));
     close(fd);
     if (document == NULL)
         err_set(err, ERR_IO, "cannot read %.200s", path);

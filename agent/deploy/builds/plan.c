@@ -82,11 +82,6 @@ static void put_build(struct text *words, const struct plan *plan,
     for (size_t i = 0; i < result->secret_count; i++)
         put_option(words, "--secret", result->secrets[i]);
     put_option(words, "--app", result->app);
-    put_word(words, "--cache");
-    text_put(words, "%s", result->dockerfile != NULL ? result->owner : result->app);
-    if (result->cache_revision != NULL)
-        text_put(words, ".%016" PRIx64, hash64_string(result->cache_revision));
-    put_word(words, "%s", "");
     put_option(words, "--tree", result->tree);
     put_word(words, "--timeout");
     put_word(words, "%" PRIu32, result->timeout_s);
@@ -134,6 +129,13 @@ static void put_basis(struct text *words, const struct plan *plan,
              hash);
 }
 
+static void name_cache(const struct desired_result *build, char name[PLAN_CACHE_MAX])
+{
+    snprintf(name, PLAN_CACHE_MAX, "%s", build->dockerfile != NULL ? build->owner : build->app);
+    if (build->cache_revision != NULL)
+        text_join(name, PLAN_CACHE_MAX, ".", "%016" PRIx64, hash64_string(build->cache_revision));
+}
+
 /* A download belongs to the app that needs it. */
 static const char *find_app(const struct effect_result *needed)
 {
@@ -177,6 +179,8 @@ static void describe(struct plan_item *item, const struct plan *plan,
                        "its config.txt and reboot it, or add a nodeSelector",
                        item->app, plan->node);
     } else if (item->job.kind == JOB_BUILD) {
+        name_cache(result, item->cache);
+        put_option(&item->arguments, "--cache", item->cache);
         put_basis(&item->arguments, plan, needed);
         put_build(&item->arguments, plan, result);
     } else if (item->is_image) {
@@ -205,6 +209,14 @@ void plan_refuse(struct plan *plan, struct plan_item *item, const char *why)
     text_free(&item->arguments);
     shorten_format(item->refusal, sizeof item->refusal, "%s failed to %s on %s: %s", item->label,
                    verb_of(item), plan->node, why);
+}
+
+bool plan_is_running(const struct plan *plan, const char *id)
+{
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->items[i].job.is_running && strcmp(plan->items[i].id, id) == 0)
+            return true;
+    return false;
 }
 
 static const struct plan_item *find_item(const struct plan *plan, uint64_t key)
@@ -356,6 +368,7 @@ void plan_take_report(struct plan *plan, const struct job_report *report)
 {
     struct plan_item *item = (struct plan_item *)report->job;
 
+    item->awaits_peer = false;
     plan->survey.is_pending = true;
     plan->untidy = plan->untidy || report->word != JOB_PROGRESS;
     if (report->word == JOB_READY)

@@ -8,13 +8,18 @@
 #include "agent/runtime/jobs/job_queue.h"
 #include "proto/base/text.h"
 
+#define PLAN_CACHE_MAX (NODE_NAME_MAX + sizeof ".0123456789abcdef")
+
 struct plan_item {
     struct queued_job job;     /* JOB_DOWNLOAD or JOB_BUILD */
     struct prerequisite shown; /* for NODE_PREREQUISITE */
     bool unsent;               /* .shown has changed; the caller clears this */
     bool may_start;
     bool is_image;
+    bool awaits_peer; /* the caller sets it: its job leaves the work to another Pi, until it reports
+                       */
     char id[RESULT_ID_MAX];
+    char cache[PLAN_CACHE_MAX]; /* of a build; else "" */
     char app[NODE_NAME_MAX + 1];
     char workload[NODE_NAME_MAX + 1];
     char label[NODE_NAME_MAX + 1]; /* the workload, or the name of the download */
@@ -41,6 +46,8 @@ struct plan { /* starts as {0}, but for the first four members */
  * which changes nothing. */
 int plan_set(struct plan *plan, const struct effect_builds *needed);
 void plan_free(struct plan *plan);
+
+bool plan_is_running(const struct plan *plan, const char *id);
 
 /* Call after plan_set, or instead of plan_start, for an item that cannot be made on this node. */
 void plan_refuse(struct plan *plan, struct plan_item *item, const char *why);

@@ -17,7 +17,7 @@
 #define NAMES "workloads" /* beside the results: for each id, a link to its workload's name */
 #define FIXED_ARGS 11
 #define VISIBLE_MAX 5
-#define OPTIONS_MAX (10 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
+#define OPTIONS_MAX (12 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
 #define ARGS_MAX (FIXED_ARGS + 2 * OPTIONS_MAX + DESIRED_ARGS_MAX)
 
 /* ---- names for agentctl builds; they are optional, so errors are ignored ---- */
@@ -100,6 +100,7 @@ static void start_job(void *context, struct queued_job *job)
     char folders[2 * PATH_MAX];
     struct uv_job *process;
     struct err err;
+    int peer = -1;
 
     if (job->kind == JOB_BUILD &&
         builder->admit(builder->admit_context, item->app, item->is_image, &err) != ERR_NONE) {
@@ -109,6 +110,11 @@ static void start_job(void *context, struct queued_job *job)
     if (item->is_image) {
         args[count++] = "--program";
         args[count++] = builder->image_program;
+        peer = builder->ask_peers(builder->peers_context, item);
+    }
+    if (peer >= 0) {
+        args[count++] = "--peers";
+        args[count++] = "ask";
     }
     snprintf(folders, sizeof folders, "%s", config->workload_path);
     for (char *rest = folders, *folder; (folder = strsep(&rest, ":")) != NULL;)
@@ -120,8 +126,11 @@ static void start_job(void *context, struct queued_job *job)
         args[count++] = words->data + at;
     write_workload(builder, item);
     plan_start(&builder->plan, item);
+    item->awaits_peer = peer >= 0;
     item->started = os_clock_now();
-    process = uv_jobs_spawn(builder->jobs, job, args);
+    process = uv_jobs_spawn_with_file(builder->jobs, job, args, peer);
+    if (peer >= 0)
+        close(peer);
     for (size_t i = 0; process != NULL && i < RESULT_SECRETS_MAX && item->secrets[i] != NULL; i++)
         if (uv_job_write(process, item->secrets[i], strlen(item->secrets[i]) + 1) != ERR_NONE)
             uv_job_kill(process, SIGTERM);

@@ -21,6 +21,10 @@ struct builder {
     int (*admit)(void *context, const char *app, bool builds_image, struct err *err);
     void *admit_context;
     const char *image_program; /* agent-image */
+    /* Returns the job's end of a socket on which another Pi's image arrives, or which ends if this
+     * Pi is to make it. -1: there is none. */
+    int (*ask_peers)(void *context, const struct plan_item *item);
+    void *peers_context;
 
     struct registry_client registries;
     struct platform platform;
@@ -28,7 +32,7 @@ struct builder {
     struct plan plan;
 };
 
-/* Call after setting the first nine members of a zeroed @builder. */
+/* Call after setting the first eleven members of a zeroed @builder. */
 void builder_open(struct builder *builder);
 void builder_close(struct builder *builder);
 void builder_set(struct builder *builder, const struct effect_builds *needed);

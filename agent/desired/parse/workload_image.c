@@ -16,7 +16,7 @@
 #define PUBLISHED "spec.publishedPorts"
 #define NOT_PRIVILEGED "an image has no privileges on the Pi, and sees only its own files"
 
-static const char *const tools[] = {"skopeo", "umoci", "crun", NULL};
+static const char *const tools[] = {"crun", NULL};
 /* The buildah of Debian 13 builds nothing without netavark, but Debian only recommends that. */
 static const char *const build_tools[] = {"buildah", "netavark", "crun", NULL};
 

@@ -135,9 +135,19 @@ static void take_exit(void *context, const struct uv_job_result *result)
 
 struct uv_job *uv_jobs_spawn(struct uv_jobs *jobs, struct queued_job *job, const char *const *args)
 {
+    return uv_jobs_spawn_with_file(jobs, job, args, -1);
+}
+
+struct uv_job *uv_jobs_spawn_with_file(struct uv_jobs *jobs, struct queued_job *job,
+                                       const char *const *args, int file)
+{
     struct job_slot *slot = take_slot(jobs, job);
-    const struct uv_job_spec spec = {
-        .args = args, .line = take_line, .done = take_exit, .context = slot};
+    const struct uv_job_spec spec = {.args = args,
+                                     .files = &file,
+                                     .file_count = file >= 0 ? 1 : 0,
+                                     .line = take_line,
+                                     .done = take_exit,
+                                     .context = slot};
 
     return start_process(jobs, slot, &spec);
 }

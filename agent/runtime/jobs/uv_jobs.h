@@ -43,6 +43,10 @@ struct uv_job *uv_jobs_run(struct uv_jobs *jobs, struct queued_job *job,
 /* The same for a process that prints the words of job_queue.h. args[0] must outlive it. */
 struct uv_job *uv_jobs_spawn(struct uv_jobs *jobs, struct queued_job *job, const char *const *args);
 
+/* Likewise, and @file becomes its descriptor 3, unless that is -1. */
+struct uv_job *uv_jobs_spawn_with_file(struct uv_jobs *jobs, struct queued_job *job,
+                                       const char *const *args, int file);
+
 void uv_jobs_close(struct uv_jobs *jobs); /* ends all processes */
 
 #endif

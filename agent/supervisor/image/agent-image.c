@@ -1,6 +1,6 @@
 /* agent-image does all that depends on the format of container images (docs/design/images.md).
- * Only "enter" and "network" are started as the Pi's root, and give that up before they read
- * anything from an image. */
+ * Only "enter", "network" and "send" are started as the Pi's root. The first two give that up
+ * before they read anything from an image, and the last leaves the content of its files to tar. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +11,7 @@
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_container.h"
 #include "agent/supervisor/image/os_dockerfile.h"
+#include "agent/supervisor/image/os_handover.h"
 #include "agent/supervisor/image/os_pull.h"
 #include "proto/base/unicode.h"
 
@@ -20,7 +21,9 @@
     "  describe IMAGE ARCHITECTURE...   prints its digest and configuration\n"                     \
     "  check IMAGE                      prints the digest that its tag has now\n"                  \
     "  newer-tag IMAGE                  prints the tag of its highest version\n"                   \
-    "  pull IMAGE ARCHITECTURE          unpacks it in the working directory\n"                     \
+    "  pull IMAGE ARCHITECTURE FOLDER   fills that; the working directory has the layers\n"        \
+    "  receive FOLDER                   likewise, from the Pi at its standard output\n"            \
+    "  send ROOT DETAILS LAYERS STEPS   is the other end of that\n"                                \
     "  build DOCKERFILE TARGET ARCHITECTURE\n"                                                     \
     "                                   builds an image in $HOME; TARGET may be empty\n"           \
     "  run --root DIR --details DIR --volumes LINES --hostname NAME --hosts LINES\n"               \
@@ -60,8 +63,7 @@ static int describe_variant(struct registry *registry, json_t *top, const char *
 
         (void)json_object_set_new(description, "config",
                                   json_is_object(config) ? json_incref(config) : json_object());
-        (void)json_object_set_new(description, "bytes",
-                                  json_integer((json_int_t)image.sizes.total));
+        (void)json_object_set_new(description, "bytes", json_integer((json_int_t)image.bytes));
     }
     registry_image_free(&image);
     return rc;
@@ -121,7 +123,7 @@ static int ask_registry(const char *verb, char **arguments)
     else if (rc == ERR_NONE && strcmp(verb, "newer-tag") == 0)
         rc = print_newer_tag(&registry, &err);
     else if (rc == ERR_NONE)
-        rc = pull_image(&registry, arguments[1], &err);
+        rc = pull_image(&registry, arguments[1], arguments[2], &err);
     for (char *c = err.text; rc != ERR_NONE && *c != '\0'; c++)
         if ((unsigned char)*c < ' ')
             *c = ' ';
@@ -140,6 +142,22 @@ static int build(const char *dockerfile, const char *target, const char *archite
         return EXIT_SUCCESS;
     printf(IMAGE_ERROR_PREFIX "%s\n", utf8_repair(err.text));
     return status != 0 ? status : EXIT_FAILURE;
+}
+
+/* ---- other Pis ---- */
+
+/* Returns an enum err_code. */
+static int hand_over(bool sends, char **arguments)
+{
+    struct err err;
+    int rc = sends ? handover_send(&(struct handover_folders){arguments[0], arguments[1],
+                                                              arguments[2], arguments[3]},
+                                   &err)
+                   : handover_receive(arguments[0], &err);
+
+    if (rc != ERR_NONE)
+        fprintf(stderr, IMAGE_ERROR_PREFIX "%s\n", utf8_repair(err.text));
+    return rc;
 }
 
 /* ---- containers ---- */
@@ -286,12 +304,16 @@ int main(int argc, char **argv)
     if (argc < 3)
         return print_usage();
     if ((strcmp(argv[1], "describe") == 0 && argc > 3) ||
-        (strcmp(argv[1], "check") == 0 && argc == 3) || (strcmp(argv[1], "pull") == 0 && argc == 4))
+        (strcmp(argv[1], "check") == 0 && argc == 3) || (strcmp(argv[1], "pull") == 0 && argc == 5))
         return ask_registry(argv[1], argv + 2);
     if (strcmp(argv[1], "newer-tag") == 0 && argc == 3)
         return ask_registry(argv[1], argv + 2);
     if (strcmp(argv[1], "build") == 0 && argc == 5)
         return build(argv[2], argv[3], argv[4]);
+    if (strcmp(argv[1], "send") == 0 && argc == 6)
+        return hand_over(true, argv + 2);
+    if (strcmp(argv[1], "receive") == 0 && argc == 3)
+        return hand_over(false, argv + 2);
     if (strcmp(argv[1], "network") == 0 && (argc == 10 || argc == 11))
         return hold_network(argv + 2);
     command = find_command(argv + 2);

@@ -7,10 +7,7 @@
 #include "agent/desired/image/name.h"
 #include "proto/base/text.h"
 
-#define SIZE_MAX_BYTES (UINT64_C(1) << 40) /* of a layer or a file; it keeps the sums small */
-#define DISK_BLOCK 4096
-#define NAME_SHOWN 60 /* characters of a path in a message */
-#define SYMBOLIC_LINK " -> "
+#define SIZE_MAX_BYTES (UINT64_C(1) << 40) /* of a layer; it keeps the sums small */
 
 const char *distribution_text(const json_t *object, const char *name)
 {
@@ -109,8 +106,7 @@ static bool is_descriptor(const json_t *descriptor)
            json_is_integer(size) && (uint64_t)json_integer_value(size) <= SIZE_MAX_BYTES;
 }
 
-int distribution_check_manifest(const json_t *manifest, struct distribution_sizes *sizes,
-                                struct err *err)
+int distribution_check_manifest(const json_t *manifest, uint64_t *bytes, struct err *err)
 {
     static const char *const configs[] = {"application/vnd.oci.image.config.v1+json",
                                           "application/vnd.docker.container.image.v1+json", NULL};
@@ -118,7 +114,7 @@ int distribution_check_manifest(const json_t *manifest, struct distribution_size
     const json_t *layers = json_object_get(manifest, "layers");
     size_t i;
 
-    *sizes = (struct distribution_sizes){0};
+    *bytes = 0;
     if (!text_list_has(configs, distribution_text(config, "mediaType")) || !is_descriptor(config))
         return err_set(err, ERR_INVALID,
                        "it is no container image, or one in a format from before 2016");
@@ -133,49 +129,7 @@ int distribution_check_manifest(const json_t *manifest, struct distribution_size
             return err_set(err, ERR_INVALID, "its layer %zu has no valid digest and size", i + 1);
         if (json_array_size(json_object_get(layer, "urls")) > 0)
             return err_set(err, ERR_INVALID, "its layer %zu is stored outside the registry", i + 1);
-        sizes->total += size;
-        sizes->largest = size > sizes->largest ? size : sizes->largest;
-        sizes->has_zstd |= text_ends_with(distribution_text(layer, "mediaType"), "zstd");
-    }
-    return ERR_NONE;
-}
-
-static const char *skip_field(const char *at)
-{
-    at += strcspn(at, " \n");
-    return at + strspn(at, " ");
-}
-
-/* Whether a part of a path in the @length bytes at @names is "..". A hard link's line has two. */
-static bool has_parent_step(const char *names, size_t length)
-{
-    for (const char *at = names; at + 2 <= names + length; at++) {
-        bool begins_part = at == names || at[-1] == '/' || at[-1] == ' ';
-        bool ends_part = at + 2 == names + length || at[2] == '/';
-
-        if (at[0] == '.' && at[1] == '.' && begins_part && ends_part)
-            return true;
-    }
-    return false;
-}
-
-/* A line is "MODE OWNER SIZE DATE TIME NAME". A symbolic link may point anywhere, because it is
- * only ever followed inside the image. */
-int distribution_check_layer(const char *listing, uint64_t *bytes, struct err *err)
-{
-    for (const char *line = listing; *line != '\0';) {
-        const char *size_text = skip_field(skip_field(line));
-        const char *name = skip_field(skip_field(skip_field(size_text)));
-        size_t length = strcspn(name, "\n");
-        const char *arrow = memmem(name, length, SYMBOLIC_LINK, strlen(SYMBOLIC_LINK));
-        uint64_t size = line[0] == '-' ? strtoull(size_text, NULL, 10) : 0;
-
-        if (has_parent_step(name,
-                            line[0] == 'l' && arrow != NULL ? (size_t)(arrow - name) : length))
-            return err_set(err, ERR_INVALID, "a path leads out of the image: %.*s",
-                           (int)(length < NAME_SHOWN ? length : NAME_SHOWN), name);
-        *bytes += ((size < SIZE_MAX_BYTES ? size : SIZE_MAX_BYTES) / DISK_BLOCK + 1) * DISK_BLOCK;
-        line = name + length + (name[length] == '\n');
+        *bytes += size;
     }
     return ERR_NONE;
 }

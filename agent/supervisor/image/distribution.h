@@ -27,18 +27,9 @@ void distribution_format_platform(const json_t *platform, char text[DISTRIBUTION
 /* The digest of the best manifest in @index for @architecture, borrowed; NULL: there is none. */
 const char *distribution_choose(const json_t *index, const char *architecture);
 
-struct distribution_sizes { /* of the layers as they are sent, in bytes */
-    uint64_t total, largest;
-    bool has_zstd;
-};
-
-/* Checks that @manifest is an image's, with valid digests and sizes. Errors: ERR_INVALID. */
-int distribution_check_manifest(const json_t *manifest, struct distribution_sizes *sizes,
-                                struct err *err);
-
-/* Checks the @listing that "tar --list --verbose" has made of a layer, and adds the bytes that its
- * files take on a disk. Errors: ERR_INVALID (a path leads out of the image). */
-int distribution_check_layer(const char *listing, uint64_t *bytes, struct err *err);
+/* Checks that @manifest is an image's, with valid digests and sizes. Sets *@bytes to the size of
+ * its layers as they are sent. Errors: ERR_INVALID. */
+int distribution_check_manifest(const json_t *manifest, uint64_t *bytes, struct err *err);
 
 /* The string @name of @object; "" if it has none. */
 const char *distribution_text(const json_t *object, const char *name);

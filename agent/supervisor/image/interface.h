@@ -2,6 +2,8 @@
 #ifndef COVEY_IMAGE_INTERFACE_H
 #define COVEY_IMAGE_INTERFACE_H
 
+#include <stdint.h>
+
 #define IMAGE_PROGRAM "agent-image"
 
 /* The image's variables have this before their names, so that none of them, such as LD_PRELOAD,
@@ -33,12 +35,15 @@
 #define IMAGE_CONTEXT "context"           /* the sources, in the working directory of a build */
 #define IMAGE_BUILD_ACCOUNT "covey-build" /* in a build's /etc/passwd; its home is the cache */
 
-/* What a pull leaves in its working directory, and a build in its $HOME. */
+/* What a pull leaves in its folder, and a build in its $HOME. */
 #define IMAGE_ROOTFS "rootfs"
 #define IMAGE_CONFIG "config.json" /* as the registry has it */
 #define IMAGE_VOLUMES "volumes"    /* those that it declares, one on each line */
 /* "NAME:UID:GID" on each line. The first is the user that the image runs as, without a name. */
 #define IMAGE_USERS "users"
+#define IMAGE_LAYERS "layers" /* the names of its layers, the lowest first, one on each line */
+#define IMAGE_LAYER_NAME_MAX 160
+#define IMAGE_BYTES_MAX (UINT64_C(16) << 30) /* on the card */
 #define IMAGE_USER_LINE_MAX 128
 #define IMAGE_USERS_TEXT_MAX 65536
 #define IMAGE_CONFIG_MAX ((size_t)4 << 20)

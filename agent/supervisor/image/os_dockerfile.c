@@ -12,7 +12,7 @@
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_build_files.h"
 #include "agent/supervisor/image/os_build_steps.h"
-#include "agent/supervisor/image/os_pull.h"
+#include "agent/supervisor/image/os_details.h"
 #include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -139,18 +139,19 @@ static int check_plan(const struct dockerfile_plan *plan, const char *dockerfile
 /* buildah's own configuration and history have the build's arguments, which may be secrets. */
 static int export_image(const char *store, const char *id, json_t *config, struct err *err)
 {
-    json_t *built = NULL, *image = NULL;
+    json_t *built = NULL, *image = NULL, *layers = json_array();
     int rc = os_folder_remove(IMAGE_ROOTFS, err);
 
     if (rc == ERR_NONE)
-        rc = store_export(store, id, IMAGE_ROOTFS, &built, err);
+        rc = store_export(store, id, IMAGE_ROOTFS, &built, layers, err);
     if (rc == ERR_NONE) {
         image = json_pack("{s:O?, s:s, s:O}", "architecture",
                           json_object_get(built, "architecture"), "os", "linux", "config", config);
-        rc = image != NULL ? pull_finish(image, err)
+        rc = image != NULL ? details_write(image, layers, err)
                            : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
     json_decref(image);
+    json_decref(layers);
     json_decref(built);
     return rc;
 }

@@ -9,13 +9,17 @@
 #include "agent/supervisor/image/version_tag.h"
 #include "agent/sys/os_child.h"
 
-#define TIMEOUT_MS 40000 /* more than curl's own limit below */
+#define TIMEOUT_MS 40000                   /* more than curl's own limit below */
+#define FILE_TIMEOUT_MS (24 * 3600 * 1000) /* agent-build has the real limit */
+#define FILE_LIMITS "max-time = 0\nspeed-limit = 1\nspeed-time = 60\n"
 #define HUB_HOST "registry-1.docker.io"
 #define URL_MAX 2048
 #define HEADER_MAX 1024
 #define MARK "\ncovey-status "  /* between curl's messages and the facts of its answer */
 #define CURL_BAD_CERTIFICATE 60 /* exit codes */
 #define CURL_NO_TLS 35
+#define CURL_CUT_OFF 18
+#define CURL_CANNOT_WRITE 23
 #define TAGS_PER_PAGE 1000 /* the most that ghcr.io and Amazon's registry give */
 #define TAG_PAGES_MAX 50
 
@@ -27,13 +31,13 @@ static const char accepted[] =
     " application/vnd.docker.distribution.manifest.list.v2+json,"
     " application/vnd.docker.distribution.manifest.v2+json, */*";
 static const char answer_facts[] = "%{stderr}" MARK "%{http_code}\n%header{docker-content-digest}\n"
-                                   "%header{content-length}\n%header{www-authenticate}\n"
-                                   "%header{link}\n";
+                                   "%header{www-authenticate}\n%header{link}\n";
 
 struct answer {
     struct child_result curl; /* its output is the body */
+    const char *file;         /* if the caller sets it, that gets the body instead */
     long status;
-    char challenge[HEADER_MAX], digest[HEADER_MAX], length[HEADER_MAX];
+    char challenge[HEADER_MAX], digest[HEADER_MAX];
     char link[HEADER_MAX]; /* to the next page of a list */
 };
 
@@ -71,6 +75,10 @@ static int explain_curl(const struct registry *registry, const struct child_resu
                        "this Pi does not trust the certificate of %.80s. Check its clock, or give "
                        "each Pi the registry's CA with update-ca-certificates",
                        host);
+    if (curl->status == CURL_CUT_OFF)
+        return err_set(err, ERR_UNREACHABLE, "a download from %.80s was cut off", host);
+    if (curl->status == CURL_CANNOT_WRITE)
+        return err_set(err, ERR_IO, "a download cannot be stored. Is the card full?");
     if (curl->status == CURL_NO_TLS)
         return err_set(err, ERR_UNREACHABLE,
                        "%.80s does not answer with TLS. For a registry without it, begin the "
@@ -97,7 +105,8 @@ static int run_curl(const struct registry *registry, const struct text *config,
                                     .input = config->data,
                                     .input_size = config->size,
                                     .output_max = IMAGE_CONFIG_MAX,
-                                    .timeout_ms = TIMEOUT_MS};
+                                    .timeout_ms =
+                                        answer->file != NULL ? FILE_TIMEOUT_MS : TIMEOUT_MS};
     char status[HEADER_MAX];
     const char *facts;
     int rc;
@@ -112,7 +121,7 @@ static int run_curl(const struct registry *registry, const struct text *config,
     if (answer->curl.status != 0 || facts == NULL)
         return explain_curl(registry, &answer->curl, err);
     facts = take_line(facts + strlen(MARK), status);
-    facts = take_line(take_line(facts, answer->digest), answer->length);
+    facts = take_line(facts, answer->digest);
     (void)take_line(take_line(facts, answer->challenge), answer->link);
     answer->status = strtol(status, NULL, 10);
     return ERR_NONE;
@@ -213,6 +222,10 @@ static int send_request(const struct registry *registry, struct request request,
              strcmp(name->registry, IMAGE_DOCKER_HUB) == 0 ? HUB_HOST : name->registry,
              name->repository, request.kind, request.reference);
     put_option(&config, "url", "", url);
+    if (answer->file != NULL) {
+        put_option(&config, "output", "", answer->file);
+        text_put(&config, FILE_LIMITS);
+    }
     text_put(&config, "%s%s", request.is_head ? "head\n" : "",
              registry->credentials.size > 0 ? registry->credentials.data : "");
     rc = run_curl(registry, &config, answer, err);
@@ -400,7 +413,7 @@ int registry_fetch_image(struct registry *registry, json_t *top, const char *arc
     int rc = fetch_manifest(registry, top, architecture, image, err);
 
     if (rc == ERR_NONE)
-        rc = distribution_check_manifest(image->manifest, &image->sizes, err);
+        rc = distribution_check_manifest(image->manifest, &image->bytes, err);
     config.reference = distribution_text(json_object_get(image->manifest, "config"), "digest");
     if (rc == ERR_NONE)
         rc = fetch_document(registry, config, &image->config, digest, err);
@@ -411,32 +424,14 @@ int registry_fetch_image(struct registry *registry, json_t *top, const char *arc
     return err_set(err, ERR_VERSION, "%s", platform);
 }
 
-int registry_check_layers(struct registry *registry, const struct registry_image *image,
-                          struct err *err)
+int registry_fetch_blob(struct registry *registry, const char *digest, const char *file,
+                        struct err *err)
 {
-    const json_t *layer;
-    size_t i;
+    struct answer answer = {.file = file};
+    int rc = ask(registry, (struct request){"blobs", .reference = digest}, &answer, err);
 
-    json_array_foreach(json_object_get(image->manifest, "layers"), i, layer)
-    {
-        const struct request request = {"blobs", distribution_text(layer, "digest"), true};
-        long long stated = json_integer_value(json_object_get(layer, "size"));
-        struct answer answer = {0};
-        int rc = ask(registry, request, &answer, err);
-
-        child_result_free(&answer.curl);
-        if (rc == ERR_NOTFOUND)
-            return err_set(err, ERR_INVALID, "the registry lacks its layer %zu", i + 1);
-        if (answer.status == HTTP_TOO_MANY)
-            return rc;
-        if (rc != ERR_NONE) /* a store of layers may refuse this kind of request */
-            break;
-        if (answer.length[0] != '\0' && strtoll(answer.length, NULL, 10) != stated)
-            return err_set(err, ERR_INVALID,
-                           "its layer %zu has %.20s bytes, and not the %lld that the image states",
-                           i + 1, answer.length, stated);
-    }
-    return ERR_NONE;
+    child_result_free(&answer.curl);
+    return rc;
 }
 
 void registry_image_free(struct registry_image *image)

@@ -1,5 +1,4 @@
-/* Asks a registry about an image, with curl. skopeo could do that too, but it is installed only for
- * the first pull, and it reports the HTTP status only in sentences. These functions block.
+/* Asks a registry about an image, with curl. These functions block.
  *
  * Errors: ERR_NOTFOUND, ERR_AUTH, ERR_INVALID; ERR_UNREACHABLE if another try may succeed. */
 #ifndef COVEY_IMAGE_OS_REGISTRY_H
@@ -18,7 +17,7 @@ struct registry { /* starts as {0}, but for the first two members */
 struct registry_image {            /* an image for one architecture; starts as {0} */
     char digest[IMAGE_DIGEST_MAX]; /* of its manifest */
     json_t *manifest, *config;
-    struct distribution_sizes sizes;
+    uint64_t bytes; /* of its layers, as they are sent */
 };
 
 /* Finds what the name's tag stands for now. Docker Hub does not count this as a pull. */
@@ -35,9 +34,9 @@ int registry_fetch_top(struct registry *registry, json_t **top, struct err *err)
 int registry_fetch_image(struct registry *registry, json_t *top, const char *architecture,
                          struct registry_image *image, struct err *err);
 
-/* After a failed pull: looks for a layer that the registry lacks, or has with another size. */
-int registry_check_layers(struct registry *registry, const struct registry_image *image,
-                          struct err *err);
+/* Writes the blob @digest to @file, and does not check it. */
+int registry_fetch_blob(struct registry *registry, const char *digest, const char *file,
+                        struct err *err);
 
 void registry_image_free(struct registry_image *image);
 void registry_close(struct registry *registry);

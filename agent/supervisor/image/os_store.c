@@ -1,13 +1,10 @@
 #include "agent/supervisor/image/os_store.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/xattr.h>
-#include <unistd.h>
 
 #include "agent/supervisor/image/distribution.h"
-#include "agent/supervisor/overlay/os_layer.h"
+#include "agent/supervisor/image/os_merge.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/encoding.h"
@@ -15,8 +12,7 @@
 #define IMAGES "overlay-images/images.json"
 #define LAYERS "overlay-layers/layers.json"
 #define LAYERS_MAX 512
-#define OPAQUE "user.overlay.opaque" /* its name in a user namespace */
-#define SHORT_ID 11                  /* digits of an id that buildah prints */
+#define SHORT_ID 11 /* digits of an id that buildah prints */
 
 static json_t *load(const char *store, const char *name)
 {
@@ -42,67 +38,10 @@ static const json_t *find_entry(const json_t *list, const char *id)
 
 /* ---- the files ---- */
 
-struct merge {
-    const char *folder;
-    int top; /* that folder */
-};
-
-static bool is_opaque(const struct tree_entry *entry)
-{
-    int directory = os_layer_open(entry->dir, entry->name);
-    bool has_mark = directory >= 0 && fgetxattr(directory, OPAQUE, NULL, 0) >= 0;
-
-    if (directory >= 0)
-        close(directory);
-    return has_mark;
-}
-
-static int remove_lower(const struct merge *merge, const struct tree_entry *entry,
-                        const struct stat *lower, struct err *err)
-{
-    char path[PATH_MAX];
-    int rc = os_path_format(path, err, "%s/%s", merge->folder, entry->path);
-
-    if (rc == ERR_NONE && S_ISDIR(lower->st_mode))
-        return os_folder_remove(path, err);
-    if (rc == ERR_NONE && unlink(path) != 0)
-        rc = err_errno(err, ERR_IO, errno, "replace /%.200s", entry->path);
-    return rc;
-}
-
-static bool add_directory(int top, const struct tree_entry *entry)
-{
-    return (mkdirat(top, entry->path, 0700) == 0 || errno == EEXIST) &&
-           fchownat(top, entry->path, entry->stat.st_uid, entry->stat.st_gid, 0) == 0 &&
-           fchmodat(top, entry->path, entry->stat.st_mode & ALLPERMS, 0) == 0;
-}
-
-/* A walk visits a directory before its contents, and has made it a real one by then. So no path
- * here leads through a symbolic link. */
-static int merge_entry(void *context, const struct tree_entry *entry, struct err *err)
-{
-    const struct merge *merge = context;
-    bool is_directory = S_ISDIR(entry->stat.st_mode), is_added;
-    struct stat lower;
-    bool has_lower = os_fstatat(merge->top, entry->path, &lower, AT_SYMLINK_NOFOLLOW) == 0;
-    bool joins_lower = has_lower && is_directory && S_ISDIR(lower.st_mode) && !is_opaque(entry);
-
-    if (has_lower && !joins_lower && remove_lower(merge, entry, &lower, err) != ERR_NONE)
-        return err->code;
-    if (is_directory)
-        is_added = add_directory(merge->top, entry);
-    else
-        is_added = os_layer_is_whiteout(&entry->stat) ||
-                   linkat(entry->dir, entry->name, merge->top, entry->path, 0) == 0;
-    return is_added ? ERR_NONE : err_errno(err, ERR_IO, errno, "create /%.200s", entry->path);
-}
-
-static int merge_layers(const char *store, const char *top_layer, struct merge *merge,
-                        struct err *err)
+/* Fills the empty list @names with the layers up to @top_layer, the lowest first. */
+static int list_layers(const char *store, const char *top_layer, json_t *names, struct err *err)
 {
     json_t *layers = load(store, LAYERS);
-    const char *chain[LAYERS_MAX];
-    size_t count = 0;
     int rc = ERR_NONE;
 
     for (const char *id = top_layer; id[0] != '\0' && rc == ERR_NONE;) {
@@ -110,20 +49,11 @@ static int merge_layers(const char *store, const char *top_layer, struct merge *
 
         if (layer == NULL)
             rc = err_set(err, ERR_IO, "buildah's store lacks the layer %.12s", id);
-        else if (count == LAYERS_MAX)
+        else if (json_array_size(names) == LAYERS_MAX)
             rc = err_set(err, ERR_LIMIT, "the image has more than %d layers", LAYERS_MAX);
-        else
-            chain[count++] = id;
+        else if (json_array_insert_new(names, 0, json_string(id)) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
         id = distribution_text(layer, "parent");
-    }
-    while (rc == ERR_NONE && count > 0) {
-        char path[PATH_MAX];
-
-        rc = os_path_format(path, err, "%s/overlay/%s/diff", store, chain[--count]);
-        if (rc == ERR_NONE && access(path, F_OK) != 0)
-            rc = err_errno(err, ERR_IO, errno, "open %s", path);
-        if (rc == ERR_NONE)
-            rc = os_folder_walk_path(path, 0, merge_entry, merge, err);
     }
     json_decref(layers);
     return rc;
@@ -142,22 +72,25 @@ json_t *store_load_config(const char *store, const char *id)
 }
 
 int store_export(const char *store, const char *id, const char *folder, json_t **config,
-                 struct err *err)
+                 json_t *layers, struct err *err)
 {
     json_t *images = load(store, IMAGES);
     const json_t *image = find_entry(images, id);
-    struct merge merge = {folder, .top = -1};
     int rc = os_folder_make(folder, 0755, 0755, err);
 
     *config = image != NULL ? store_load_config(store, id) : NULL;
     if (rc == ERR_NONE && *config == NULL)
         rc = err_set(err, ERR_IO, "buildah's store lacks the image %.12s", id);
-    if (rc == ERR_NONE && (merge.top = os_layer_open(AT_FDCWD, folder)) < 0)
-        rc = err_errno(err, ERR_IO, errno, "open %s", folder);
     if (rc == ERR_NONE)
-        rc = merge_layers(store, distribution_text(image, "layer"), &merge, err);
-    if (merge.top >= 0)
-        close(merge.top);
+        rc = list_layers(store, distribution_text(image, "layer"), layers, err);
+    for (size_t i = 0; rc == ERR_NONE && i < json_array_size(layers); i++) {
+        char path[PATH_MAX];
+
+        rc = os_path_format(path, err, "%s/overlay/%s/diff", store,
+                            json_string_value(json_array_get(layers, i)));
+        if (rc == ERR_NONE)
+            rc = merge_layer(path, folder, err);
+    }
     json_decref(images);
     return rc;
 }

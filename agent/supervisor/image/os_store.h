@@ -14,9 +14,10 @@
 json_t *store_load_config(const char *store, const char *id);
 
 /* Fills the new @folder with hard links to the files of the image @id, and sets *@config to its
- * configuration, which the caller releases. Errors: ERR_IO, ERR_LIMIT, ERR_NOSPACE. */
+ * configuration, which the caller releases. Fills the empty list @layers with its layers' ids.
+ * Errors: ERR_NOMEM, ERR_IO, ERR_LIMIT, ERR_NOSPACE. */
 int store_export(const char *store, const char *id, const char *folder, json_t **config,
-                 struct err *err);
+                 json_t *layers, struct err *err);
 
 /* A new list of the ids of the steps that the text @used does not name, newest first. An image that
  * was pulled is no step. */

@@ -53,24 +53,6 @@ static void test_each_pi_gets_its_best_variant(void **state)
     json_decref(index);
 }
 
-static void test_only_a_symbolic_link_may_point_upwards(void **state)
-{
-#define DATE " 1970-01-01 00:00 "
-    uint64_t bytes = 0;
-
-    (void)state;
-    assert_int_equal(distribution_check_layer("-rw-r--r-- 0/0 100000" DATE "a/..b\n"
-                                              "lrwxrwxrwx 0/0 0" DATE "a/l -> ../../x\n",
-                                              &bytes, NULL),
-                     ERR_NONE);
-    assert_in_range(bytes, 100000, 110000);
-    assert_int_equal(distribution_check_layer("-rw-r--r-- 0/0 1" DATE "../a\n", &bytes, NULL),
-                     ERR_INVALID);
-    assert_int_equal(
-        distribution_check_layer("hrw-r--r-- 0/0 0" DATE "a link to ../b\n", &bytes, NULL),
-        ERR_INVALID);
-}
-
 static void test_users_are_found_as_docker_finds_them(void **state)
 {
     struct bundle_user user;
@@ -140,7 +122,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_challenge_as_docker_hub_sends_it),
         cmocka_unit_test(test_each_pi_gets_its_best_variant),
-        cmocka_unit_test(test_only_a_symbolic_link_may_point_upwards),
         cmocka_unit_test(test_users_are_found_as_docker_finds_them),
         cmocka_unit_test(test_stop_signals),
         cmocka_unit_test(test_the_command_and_the_variables),

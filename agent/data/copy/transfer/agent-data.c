@@ -2,12 +2,12 @@
  *
  *   agent-data connect|accept STATE RUN [GROUP...]   one side of a transfer; descriptor 3 is the
  *                                         connection, and the control groups use the source
- *   agent-data local STATE RUN [GROUP...] both sides
- *   agent-data restore-begin|restore-end|restore-abort|export-remove STATE RUN
- *   agent-data prepare-begin|prepare-end STATE RUN
- *   agent-data verify-STEP STATE RUN      a step of a test restore (uv_copier_verify.c), when idle
- *   agent-data root-prepare|root-switch|root-sweep STATE RUN   see os_relocation.h
- *   agent-data sweep STATE RUN            removes what interrupted jobs have left
+ *   agent-data carry-connect|carry-accept STATE RUN   encrypts what descriptor 4 and another node
+ * say to each other; its order is the key, in hexadecimal agent-data local STATE RUN [GROUP...]
+ * both sides agent-data restore-begin|restore-end|restore-abort|export-remove STATE RUN agent-data
+ * prepare-begin|prepare-end STATE RUN agent-data verify-STEP STATE RUN      a step of a test
+ * restore (uv_copier_verify.c), when idle agent-data root-prepare|root-switch|root-sweep STATE RUN
+ * see os_relocation.h agent-data sweep STATE RUN            removes what interrupted jobs have left
  *   agent-data watch STATE RUN INSTANCE   see watch/os_watcher.h
  *   agent-data snapshot FROM NAME TO      copies a live SQLite file, for agent-software
  *
@@ -39,10 +39,12 @@
 #include "agent/data/copy/watch/os_watcher.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/encoding.h"
 #include "proto/base/shorten.h"
 #include "proto/wire/keys.h"
 
 #define CONNECTION 3
+#define CARRIED 4
 #define IO_PRIORITY (2 << 13 | 7) /* ioprio_set(2): best effort, the lowest level */
 #define IO_IDLE (3 << 13)
 #define NICEST 19
@@ -159,6 +161,38 @@ static int run_transfer(const char *verb, struct transfer transfer, const char *
     return rc == ERR_NONE ? 0 : report_failure(by_peer, &err);
 }
 
+/* Otherwise the other node would go on sending to a program that has ended. */
+static int check_carried(void *context, char *progress, size_t size, struct err *err)
+{
+    struct pollfd carried = {.fd = CARRIED};
+
+    (void)context;
+    (void)size;
+    progress[0] = '\0';
+    return poll(&carried, 1, 0) > 0 ? err_set(err, ERR_BUSY, "its program has ended") : ERR_NONE;
+}
+
+static int run_carrier(bool first, const char *line)
+{
+    struct relay_session session = {CARRIED, CARRIED, -1, .watched = -1, .tick = check_carried};
+    struct relay *relay = NULL;
+    uint8_t key[COPY_KEY];
+    struct err err;
+    int rc = keys_start(&err);
+
+    if (strlen(line) != 2 * sizeof key || line[strspn(line, "0123456789abcdef")] != '\0')
+        return report_failure(false, &(struct err){ERR_INVALID, "it has no key"});
+    for (size_t i = 0; i < sizeof key; i++)
+        key[i] = (uint8_t)(hex_digit(line[2 * i]) << 4 | hex_digit(line[2 * i + 1]));
+    cancel_with_parent();
+    if (rc == ERR_NONE)
+        rc = relay_open(CONNECTION, key, first, &relay, &err);
+    if (rc == ERR_NONE)
+        rc = relay_run(relay, &session, &err);
+    relay_close(relay, NULL);
+    return rc == ERR_NONE ? 0 : report_failure(false, &err);
+}
+
 static void lower_priority(bool is_idle)
 {
     (void)syscall(SYS_ioprio_set, 1, 0, is_idle ? IO_IDLE : IO_PRIORITY);
@@ -209,6 +243,8 @@ static int run_job(const char *verb, const char *state_dir, const char *run_dir,
                             (struct transfer){state_dir, run_dir, .connection = CONNECTION,
                                               .groups = groups, .report = report},
                             line);
+    if (text_starts_with(verb, "carry-"))
+        return run_carrier(strcmp(verb, "carry-connect") == 0, line);
     if (strcmp(verb, "restore-begin") == 0)
         rc = os_restore_begin(state_dir, line, false, true, &err);
     else if (strcmp(verb, "restore-end") == 0 || strcmp(verb, "restore-abort") == 0)

@@ -8,6 +8,8 @@
  *
  * Standard input has the value of each --secret, with a zero byte after it.
  *
+ * With "--peers ask", a job for an image first waits for the descriptor JOB_PEER.
+ *
  * SIGTERM or the death of agentd cancels the job. os_results.h describes the folders. */
 #include <errno.h>
 #include <grp.h>
@@ -27,6 +29,7 @@
 #include "agent/deploy/builds/helper/os_job.h"
 #include "agent/deploy/builds/helper/os_recent_images.h"
 #include "agent/deploy/builds/helper/os_results.h"
+#include "agent/deploy/builds/helper/os_unused_layers.h"
 #include "agent/desired/image/word_size.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/process/os_users.h"
@@ -48,6 +51,7 @@
     "  pull ID --state DIR --run DIR --image NAME --architecture NAME --program FILE\n"            \
     "           [--secret TEXT] [LIMIT]...\n"                                                      \
     "  ask STATE-DIR PROGRAM ARGUMENT...    becomes PROGRAM, which asks a registry\n"              \
+    "  send STATE-DIR PROGRAM ID            becomes PROGRAM, which sends that image\n"             \
     "  prune --state DIR [--max-bytes BYTES] [--keep ID[,ID]...]... [--images ,WORKLOAD=ID...]\n"  \
     "LIMIT: --timeout SECONDS, --memory BYTES, --disk BYTES\n"
 
@@ -124,6 +128,8 @@ static bool set_option(struct arguments *arguments, const char *name, const char
     }
     if (strcmp(name, "--env") == 0)
         return strchr(value, '=') != NULL && append(order->env, JOB_ENV_MAX, value);
+    if (strcmp(name, "--peers") == 0)
+        return order->asks_peers = fcntl(JOB_PEER, F_SETFD, FD_CLOEXEC) == 0;
     if (strcmp(name, "--visible") == 0)
         return append(order->visible, JOB_VISIBLE_MAX, value);
     if (strcmp(name, "--secret") == 0)
@@ -180,7 +186,7 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
         arguments->order.command = (const char *const *)argv + i + 1;
     if (arguments->order.disk == 0)
         arguments->order.disk =
-            job_makes_image(&arguments->order) ? JOB_DISK_IMAGE : JOB_DISK_DEFAULT;
+            job_makes_image(&arguments->order) ? IMAGE_BYTES_MAX : JOB_DISK_DEFAULT;
     return i + 1 != argc && is_complete(arguments);
 }
 
@@ -280,12 +286,21 @@ static bool is_failure(int rc)
     return rc == ERR_INVALID || rc == ERR_LIMIT || rc == ERR_TIMEOUT;
 }
 
-static int fill_result(struct job *job, uint64_t *bytes, struct err *err)
+static int fill_result(struct job *job, struct result_info *info, struct err *err)
 {
     const struct job_order *order = job->order;
+    uint64_t *bytes = &info->bytes;
 
     if (job_makes_image(order) && !job->root)
         return err_set(err, ERR_INVALID, "an image needs an agentd that runs as root");
+    if (order->asks_peers) {
+        int rc = job_receive_image(job, bytes, err);
+
+        if (rc == ERR_NONE)
+            snprintf(info->cause, sizeof info->cause, RESULTS_RECEIVED);
+        if (rc != ERR_NOTFOUND)
+            return rc;
+    }
     if (order->dockerfile != NULL)
         return job_build_image(job, bytes, err);
     if (order->image != NULL)
@@ -303,7 +318,7 @@ static int make_result(struct job *job, struct result_info *info, struct err *er
     if (rc == ERR_NONE)
         rc = os_folder_space(job->work, &size, &job->usable, err);
     if (rc == ERR_NONE)
-        rc = fill_result(job, &info->bytes, err);
+        rc = fill_result(job, info, err);
     (void)os_folder_remove(job->work, NULL);
     if (rc == ERR_NONE && !job_makes_image(job->order))
         rc = finish_result(job, &info->bytes, err);
@@ -407,6 +422,8 @@ static int prune(const struct arguments *arguments, struct err *err)
                            recent.size > 0 ? recent.data : "", arguments->max_bytes, err);
     if (rc == ERR_NONE)
         rc = results_prune_layers(state_dir, arguments->images, err);
+    if (rc == ERR_NONE)
+        rc = unused_layers_remove(state_dir, err);
     text_free(&recent);
     return rc;
 }
@@ -433,6 +450,23 @@ static int ask_as_builder(const char *state_dir, char **command)
     return rc;
 }
 
+/* The lock outlasts this program, and keeps pruning away. Returns only after a failure. */
+static int send_image(const char *state_dir, const char *program, const char *id)
+{
+    char root[PATH_MAX], details[PATH_MAX], shared[PATH_MAX], steps[PATH_MAX], lock[PATH_MAX];
+    int fd = results_path(state_dir, "lock", NULL, lock) ? open(lock, O_RDWR) : -1;
+
+    lower_priority();
+    if (fd >= 0 && flock(fd, LOCK_SH) == 0 && results_id_is_valid(id) &&
+        results_read(state_dir, id, NULL) && results_folder(state_dir, id, root) &&
+        results_path(state_dir, RESULTS_IMAGES, id, details) &&
+        results_path(state_dir, RESULTS_SHARED, NULL, shared) &&
+        results_path(state_dir, RESULTS_LAYERS, NULL, steps) &&
+        dup2(JOB_PEER, STDOUT_FILENO) >= 0 && close(JOB_PEER) == 0)
+        execl(program, program, "send", root, details, shared, steps, (char *)NULL);
+    return EXIT_FAILURE;
+}
+
 int main(int argc, char **argv)
 {
     struct arguments arguments;
@@ -441,6 +475,8 @@ int main(int argc, char **argv)
 
     if (argc > 3 && strcmp(argv[1], "ask") == 0)
         return ask_as_builder(argv[2], argv + 3);
+    if (argc == 5 && strcmp(argv[1], "send") == 0)
+        return send_image(argv[2], argv[3], argv[4]);
     if (!parse_arguments(argc, argv, &arguments)) {
         fputs(USAGE, stderr);
         text_free(&arguments.keep);

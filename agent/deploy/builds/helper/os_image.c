@@ -1,17 +1,25 @@
-/* A pull, or the build of a Dockerfile. agent-image does it in the sandbox, as the root of an id
- * block. The files keep the owners that they get there, and each app's overlay maps them to its own
- * block. */
+/* A pull, an image from another Pi, or a Dockerfile's build. agent-image does it in the sandbox, as
+ * the root of an id block. The files keep the owners that they get there, and each app's overlay
+ * maps them to its own block. */
 #include <errno.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "agent/deploy/builds/helper/os_finish.h"
 #include "agent/deploy/builds/helper/os_job.h"
 #include "agent/deploy/builds/helper/os_results.h"
 #include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/process/os_users.h"
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+
+#define MAKING ".image-" /* among the layers, before the id of an image that is being made */
 
 /* Turns the exit status of agent-image into the code that says who is at fault (os_job.h). */
 static int judge_status(int status)
@@ -21,30 +29,20 @@ static int judge_status(int status)
     return status == ERR_NOSPACE ? ERR_NOSPACE : ERR_UNREACHABLE;
 }
 
-static int run_pull(struct job *job, struct err *err)
+static void put_before_lines(const char *prefix, struct text *content)
 {
-    const struct job_order *order = job->order;
-    const char *const argv[] = {order->program, "pull", order->image, order->architecture, NULL};
-    struct text login = {0};
-    const char *env[] = {NULL, NULL}, *cause;
-    const struct job_command command = {.argv = argv, .folder = job->work, .env = env};
-    int status = 0, rc;
+    struct text changed = {0};
+    char line[IMAGE_LAYER_NAME_MAX];
 
-    if (order->values[0] != NULL)
-        text_put(&login, IMAGE_LOGIN_VARIABLE "=%s", order->values[0]);
-    env[0] = login.data;
-    rc = job_run(job, &command, &status, err);
-    text_free(&login);
-    if (rc != ERR_NONE || status == 0)
-        return rc;
-    cause = job->cause.best;
-    if (text_starts_with(cause, IMAGE_ERROR_PREFIX))
-        cause += strlen(IMAGE_ERROR_PREFIX);
-    return err_set(err, judge_status(status), "%s",
-                   cause[0] != '\0' ? cause : "the pull has failed");
+    for (const char *rest = content->data; text_next_line(&rest, line, sizeof line);)
+        text_put(&changed, "%s.%s\n", prefix, line);
+    text_free(content);
+    *content = changed;
 }
 
-static int keep_detail(const char *made, const char *folder, const char *name, struct err *err)
+/* Each of its lines gets @prefix and a dot, unless that is NULL. */
+static int keep_detail(const char *made, const char *folder, const char *name, const char *prefix,
+                       struct err *err)
 {
     char path[PATH_MAX];
     struct text content = {0};
@@ -52,6 +50,10 @@ static int keep_detail(const char *made, const char *folder, const char *name, s
 
     if (rc == ERR_NONE)
         rc = os_file_read(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, IMAGE_CONFIG_MAX, &content, err);
+    if (rc == ERR_NONE && prefix != NULL)
+        put_before_lines(prefix, &content);
+    if (content.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = os_path_format(path, err, "%s/%s", folder, name);
     if (rc == ERR_NONE)
@@ -76,8 +78,10 @@ static int keep_files(const struct job *job, const char *made, struct err *err)
     return ERR_NONE;
 }
 
-/* Moves what agent-image has left in the folder @made to the result. */
-static int keep_image(const struct job *job, const char *made, uint64_t *bytes, struct err *err)
+/* Moves what agent-image has left in the folder @made to the result. A build could forge
+ * the ids of its layers, so their names begin with that of its @cache; a pull has NULL. */
+static int keep_image(const struct job *job, const char *made, const char *cache, uint64_t *bytes,
+                      struct err *err)
 {
     char details[PATH_MAX];
     int rc;
@@ -86,11 +90,13 @@ static int keep_image(const struct job *job, const char *made, uint64_t *bytes, 
         return err_set(err, ERR_IO, "state_dir is too long");
     rc = os_folder_make(details, 0755, 0755, err);
     if (rc == ERR_NONE)
-        rc = keep_detail(made, details, IMAGE_CONFIG, err);
+        rc = keep_detail(made, details, IMAGE_CONFIG, NULL, err);
     if (rc == ERR_NONE)
-        rc = keep_detail(made, details, IMAGE_VOLUMES, err);
+        rc = keep_detail(made, details, IMAGE_VOLUMES, NULL, err);
     if (rc == ERR_NONE)
-        rc = keep_detail(made, details, IMAGE_USERS, err);
+        rc = keep_detail(made, details, IMAGE_USERS, NULL, err);
+    if (rc == ERR_NONE)
+        rc = keep_detail(made, details, IMAGE_LAYERS, cache, err);
     if (rc == ERR_NONE)
         rc = keep_files(job, made, err);
     if (rc != ERR_NONE)
@@ -99,14 +105,126 @@ static int keep_image(const struct job *job, const char *made, uint64_t *bytes, 
     return os_folder_sync(job->result, err);
 }
 
-int job_pull(struct job *job, uint64_t *bytes, struct err *err)
+/* ---- images of shared layers ---- */
+
+static int run_program(struct job *job, const struct job_command *command, struct err *err)
 {
+    int status = 0, rc = job_run(job, command, &status, err);
+    const char *cause = job->cause.best;
+
+    if (rc != ERR_NONE || status == 0)
+        return rc;
+    if (text_starts_with(cause, IMAGE_ERROR_PREFIX))
+        cause += strlen(IMAGE_ERROR_PREFIX);
+    return err_set(err, judge_status(status), "%s",
+                   cause[0] != '\0' ? cause : "the pull has failed");
+}
+
+/* Runs @command among the layers, and keeps what it leaves in its folder @name. No hard link could
+ * lead from there to the job's own folder, which is another mount in the sandbox. */
+static int make_of_layers(struct job *job, struct job_command command, const char *name,
+                          uint64_t *bytes, struct err *err)
+{
+    char shared[PATH_MAX], made[PATH_MAX];
     int rc;
 
-    build_log_note(&job->log, "pulling %s", job->order->image);
-    rc = run_pull(job, err);
-    return rc == ERR_NONE ? keep_image(job, job->work, bytes, err) : rc;
+    if (!results_path(job->order->state_dir, RESULTS_SHARED, NULL, shared) ||
+        !results_path(job->order->state_dir, RESULTS_SHARED, name, made))
+        return err_set(err, ERR_IO, "state_dir is too long");
+    command.folder = shared;
+    rc = job_make_folder(job, shared, err);
+    if (rc == ERR_NONE)
+        rc = os_folder_remove(made, err);
+    if (rc == ERR_NONE)
+        rc = job_make_folder(job, made, err);
+    if (rc == ERR_NONE)
+        rc = run_program(job, &command, err);
+    if (rc == ERR_NONE)
+        rc = keep_image(job, made, NULL, bytes, err);
+    (void)os_folder_remove(made, NULL);
+    return rc;
 }
+
+int job_pull(struct job *job, uint64_t *bytes, struct err *err)
+{
+    const struct job_order *order = job->order;
+    char name[sizeof MAKING + RESULTS_ID_MAX];
+    const char *const argv[] = {order->program,      "pull", order->image,
+                                order->architecture, name,   NULL};
+    const char *env[] = {NULL, NULL};
+    struct text login = {0};
+    int rc;
+
+    snprintf(name, sizeof name, MAKING "%s", order->id);
+    if (order->values[0] != NULL)
+        text_put(&login, IMAGE_LOGIN_VARIABLE "=%s", order->values[0]);
+    env[0] = login.data;
+    job_report("progress", "downloading");
+    build_log_note(&job->log, "pulling %s", order->image);
+    rc = make_of_layers(job, (struct job_command){argv, .env = env}, name, bytes, err);
+    text_free(&login);
+    return rc;
+}
+
+/* agentd keeps the socket open while another Pi is making the image, which is no time of this job.
+ * Errors: ERR_NOTFOUND, ERR_BUSY. */
+static int await_peer(struct job *job, struct err *err)
+{
+    struct pollfd events[] = {{.fd = JOB_PEER, .events = POLLIN},
+                              {.fd = job->signals, .events = POLLIN}};
+    struct signalfd_siginfo info;
+    char first;
+
+    while (events[0].revents == 0) {
+        (void)poll(events, 2, -1);
+        while (read(job->signals, &info, sizeof info) == sizeof info)
+            if (info.ssi_signo != SIGCHLD)
+                return err_set(err, ERR_BUSY, "it was cancelled");
+    }
+    job->started = os_clock_now();
+    return recv(JOB_PEER, &first, 1, MSG_PEEK) == 1 ? ERR_NONE : ERR_NOTFOUND;
+}
+
+/* The shared layers belong to the user of pulls, also those of an image that was built. */
+static int receive_as_puller(struct job *job, uint64_t *bytes, struct err *err)
+{
+    char name[sizeof MAKING + RESULTS_ID_MAX];
+    const char *const argv[] = {job->order->program, "receive", name, NULL};
+    uid_t own = job->uid;
+    int rc = os_users_get(job->order->state_dir, OS_USERS_PULLER, &job->uid, err);
+
+    snprintf(name, sizeof name, MAKING "%s", job->order->id);
+    if (rc == ERR_NONE)
+        rc = job_make_folder(job, job->work, err);
+    if (rc == ERR_NONE)
+        rc = make_of_layers(job, (struct job_command){argv, .speaks_to_peer = true}, name, bytes,
+                            err);
+    job->uid = own;
+    return rc;
+}
+
+int job_receive_image(struct job *job, uint64_t *bytes, struct err *err)
+{
+    int rc = await_peer(job, err);
+
+    if (rc == ERR_NONE) {
+        build_log_note(&job->log, "another Pi has this image, and sends what this one lacks");
+        rc = receive_as_puller(job, bytes, err);
+    }
+    close(JOB_PEER);
+    if (rc == ERR_NONE || rc == ERR_NOTFOUND || rc == ERR_BUSY || rc == ERR_NOSPACE)
+        return rc;
+    build_log_note(&job->log, "it has not arrived, so this Pi makes it");
+    job->started = os_clock_now();
+    rc = os_folder_remove(job->result, err);
+    if (rc == ERR_NONE)
+        rc = os_folder_remove(job->work, err);
+    if (rc == ERR_NONE)
+        rc = job_make_folder(job, job->work, err);
+    return rc == ERR_NONE ? ERR_NOTFOUND : rc;
+}
+
+/* ---- built images ---- */
 
 /* The image's files are hard links to those of buildah's layers, so they are made in the cache. */
 int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
@@ -124,5 +242,5 @@ int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
         rc = finish_programs(job, context, true, err);
     if (rc == ERR_NONE)
         rc = job_run_build(job, argv, job->work, err);
-    return rc == ERR_NONE ? keep_image(job, job->cache, bytes, err) : rc;
+    return rc == ERR_NONE ? keep_image(job, job->cache, order->cache, bytes, err) : rc;
 }

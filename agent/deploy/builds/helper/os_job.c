@@ -273,7 +273,7 @@ static int start(const struct job *job, const struct job_command *command, int m
                  struct err *err)
 {
     struct launch *launch = calloc(1, sizeof *launch);
-    int output = messages;
+    int output = command->speaks_to_peer ? JOB_PEER : messages;
     int errnum;
     int rc;
 
@@ -286,7 +286,7 @@ static int start(const struct job *job, const struct job_command *command, int m
         rc = err_errno(err, ERR_IO, errno, "create %s", command->output);
     if (rc == ERR_NONE)
         rc = shim_process_start(&launch->spec, command->argv, output, messages, pid, &errnum, err);
-    if (output >= 0 && output != messages)
+    if (output >= 0 && output != messages && !command->speaks_to_peer)
         close(output);
     os_neighbours_free(&launch->neighbours);
     free(launch);

@@ -19,7 +19,7 @@
 
 #define JOB_TIMEOUT_DEFAULT_S 3600
 #define JOB_DISK_DEFAULT (UINT64_C(2) << 30)
-#define JOB_DISK_IMAGE (UINT64_C(16) << 30)
+#define JOB_PEER 3 /* the descriptor on which another Pi's image arrives, or which just ends */
 #define JOB_PROCESSES_MAX 1024
 #define JOB_COMPILER_MEMORY (UINT64_C(512) << 20) /* that is planned for each of $BUILD_JOBS */
 #define JOB_SIGNAL_STATUS 128
@@ -59,6 +59,7 @@ struct job_order {
     const char *architecture;
     const char *dockerfile, *target; /* in place of a command; the target may be NULL */
     const char *program;             /* agent-image; NULL: the result is no image */
+    bool asks_peers;                 /* it has JOB_PEER */
 };
 
 static inline bool job_makes_image(const struct job_order *order)
@@ -90,6 +91,7 @@ struct job_command {
     const char *const *env; /* added to the default environment; may be NULL */
     bool is_build;          /* the owner's command: it gets the cache and the order's PATH */
     const char *owner_of;   /* not NULL: runs outside the sandbox, as the owner of this path */
+    bool speaks_to_peer;    /* JOB_PEER is its standard output */
 };
 
 /* Runs @command until it and all processes that it started have ended. Success means that it ended
@@ -126,6 +128,8 @@ void job_report(const char *event, const char *text);
 int job_build(struct job *job, struct err *err);
 int job_download(struct job *job, struct err *err);
 /* The same for an image, whose result needs no finish_result. Sets *@bytes to its size. */
+/* ERR_NOTFOUND: no other Pi has sent it, so this one must make it. */
+int job_receive_image(struct job *job, uint64_t *bytes, struct err *err);
 int job_pull(struct job *job, uint64_t *bytes, struct err *err);
 int job_build_image(struct job *job, uint64_t *bytes, struct err *err);
 

@@ -4,6 +4,7 @@
  *   records/ID    how the last job ended: "ready|failed BYTES MILLISECONDS TIME [CAUSE]"
  *   notes/ID      the dependencies that the build has declared (os_reuse.h)
  *   images/ID/    the configuration of an image (agent/supervisor/image/interface.h)
+ *   shared/NAME/  a layer of pulled or received images (agent/supervisor/image/os_layers.h)
  *   recent-images the images that each workload has run last (os_recent_images.h)
  *   logs/ID       the output of the last job
  *   caches/NAME/  $HOME of the builds of one app, for compiler and module caches
@@ -31,6 +32,8 @@
 #define RESULTS_LAYERS "layers"
 #define RESULTS_LAYERS_IDLE_S (7 * 24 * 3600) /* for which those of a removed workload stay */
 #define RESULTS_IMAGES "images"
+#define RESULTS_SHARED "shared"
+#define RESULTS_RECEIVED "from another Pi"
 #define RESULTS_CACHE_BYTES (UINT64_C(1) << 30)
 
 struct result_info {
@@ -38,7 +41,7 @@ struct result_info {
     uint64_t bytes;
     int64_t duration_ms;
     int64_t finished; /* Unix seconds; for a download, just after the last build that used it */
-    char cause[ERR_TEXT_MAX];
+    char cause[ERR_TEXT_MAX]; /* of a failure; if it is ready, RESULTS_RECEIVED or "" */
 };
 
 /* An id has a-z, 0-9, '.', '_' and '-', and begins with a letter or a digit. */

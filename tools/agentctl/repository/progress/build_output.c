@@ -20,6 +20,7 @@ struct build_output {
     char node[NODE_NAME_MAX + 1]; /* whose logs are shown; "": none so far */
     char last[PATH_SIZE];         /* the id of the build that printed last */
     bool has_last_failed;
+    bool seeks_maker; /* a node has left the build of an image to another */
     mono_t due;
 };
 
@@ -138,6 +139,10 @@ static bool poll_node(struct build_output *output, const json_t *record, const c
     {
         bool is_shown = has_news(output, build);
 
+        if (member_true(build, "fromPeer")) {
+            output->seeks_maker |= is_shown && is_of_commit(output, record, build);
+            continue;
+        }
         if ((!is_shown && !member_is(build, "state", "queued")) ||
             !is_of_commit(output, record, build))
             continue;
@@ -154,21 +159,25 @@ void build_output_poll(struct build_output *output, const json_t *status, const 
 {
     const char *self = member_string(json_object_get(status, "self"), "name");
     bool is_last = verdict_read(record) != VERDICT_PENDING;
+    char first[NODE_NAME_MAX + 1];
     const json_t *node;
+    bool has_build;
     size_t i;
 
     if (output == NULL || (!is_last && !mono_reached(os_clock_now(), output->due)))
         return;
     output->due = mono_add(os_clock_now(), POLL_MS);
-    if (poll_node(output, record, output->node[0] != '\0' ? output->node : self, out) ||
-        output->node[0] != '\0')
+    output->seeks_maker = false;
+    snprintf(first, sizeof first, "%s", output->node[0] != '\0' ? output->node : self);
+    has_build = poll_node(output, record, first, out);
+    if ((has_build || output->node[0] != '\0') && !output->seeks_maker)
         return;
     json_array_foreach(json_object_get(status, "nodes"), i, node)
     {
         bool is_at_gate =
             verdict_names(verdict_state(node), "next", member_string(record, "commit"));
 
-        if (is_at_gate && !member_is(node, "name", self) &&
+        if (is_at_gate && !member_is(node, "name", first) &&
             poll_node(output, record, member_string(node, "name"), out))
             return;
     }

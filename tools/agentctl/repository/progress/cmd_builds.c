@@ -122,6 +122,16 @@ static bool is_named(const json_t *item, const char *name)
             strncmp(member_string(item, "id"), name, strlen(name)) == 0);
 }
 
+/* Only the Pi that has made an image has the output of its build. */
+static const json_t **find_maker(const json_t **named)
+{
+    for (const json_t **other = named; *other != NULL; other++)
+        if (member_is(*other, "id", member_string(*named, "id")) &&
+            !member_true(*other, "fromPeer"))
+            return other;
+    return named;
+}
+
 static int print_log(const struct context *context, const json_t **items, const char *name)
 {
     json_t *log;
@@ -131,6 +141,7 @@ static int print_log(const struct context *context, const json_t **items, const 
         items++;
     if (*items == NULL)
         return fail_with(ERR_NOTFOUND, "there is no build of \"%.64s\". See agentctl builds", name);
+    items = find_maker(items);
     log = fetch_log(context, *items, &err);
     if (log == NULL)
         return fail(&err);

@@ -1,0 +1,387 @@
+#include "agent/supervisor/image/os_unpack.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/image/os_merge.h"
+#include "agent/supervisor/image/tar.h"
+#include "agent/supervisor/overlay/os_layer.h"
+#include "agent/sys/namespaces/id_block.h"
+#include "agent/sys/namespaces/os_root.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+#include "proto/base/encoding.h"
+
+#define WHITEOUT ".wh."            /* the OCI image specification, layer.md */
+#define OPAQUE_WHITEOUT ".wh..opq" /* after that */
+#define DISK_BLOCK 4096
+#define COPY_BYTES (128 << 10)
+#define PIPE_BYTES (1 << 20)
+#define FOLDER (O_RDONLY | O_DIRECTORY)
+
+struct unpacking {
+    struct tar tar;
+    struct tar_entry entry;
+    int top;
+    int parent; /* the folder of the last entry, or -1 */
+    char parent_path[PATH_MAX];
+    char bytes[COPY_BYTES];
+};
+
+/* ---- room ---- */
+
+static int judge_room(uint64_t written, uint64_t bytes, uint64_t card, uint64_t usable,
+                      struct err *err)
+{
+    char needed[SIZE_TEXT], left[SIZE_TEXT];
+
+    if (written + bytes > card)
+        return err_set(err, ERR_INVALID, "it needs %s, and the whole card has %s. Use a larger one",
+                       size_format(written + bytes, needed), size_format(card, left));
+    if (written + bytes > IMAGE_BYTES_MAX)
+        return err_set(err, ERR_INVALID, "it needs %s, and an image may have at most %s",
+                       size_format(written + bytes, needed), size_format(IMAGE_BYTES_MAX, left));
+    if (bytes > usable)
+        return err_set(err, ERR_NOSPACE,
+                       "it needs %s, and the card has room for %s. Make room there",
+                       size_format(bytes, needed), size_format(usable, left));
+    return ERR_NONE;
+}
+
+int unpack_check_room(uint64_t written, uint64_t bytes, struct err *err)
+{
+    uint64_t card, usable;
+    int rc = os_folder_space(".", &card, &usable, err);
+
+    return rc == ERR_NONE ? judge_room(written, bytes, card, usable, err) : rc;
+}
+
+/* ---- folders ---- */
+
+static bool mark(int dir, const char *name, const char *attribute)
+{
+    int folder = os_layer_open(dir, name);
+    bool is_marked = folder >= 0 && fsetxattr(folder, attribute, "y", 1, 0) == 0;
+
+    if (folder >= 0)
+        close(folder);
+    return is_marked;
+}
+
+/* Removes what an earlier entry has left there. *@was_deleted: that was a whiteout. */
+static bool clear_name(int dir, const char *name, bool keeps_folder, bool *was_deleted)
+{
+    char path[PATH_MAX];
+    struct stat old;
+
+    if (os_fstatat(dir, name, &old, AT_SYMLINK_NOFOLLOW) != 0)
+        return errno == ENOENT;
+    *was_deleted = os_layer_is_whiteout(&old);
+    if (!S_ISDIR(old.st_mode))
+        return unlinkat(dir, name, 0) == 0;
+    return keeps_folder ||
+           (os_path_format(path, NULL, "/proc/%d/fd/%d/%s", (int)getpid(), dir, name) == ERR_NONE &&
+            os_folder_remove(path, NULL) == ERR_NONE);
+}
+
+static bool make_folder(int dir, const char *name)
+{
+    bool was_deleted = false;
+
+    return clear_name(dir, name, true, &was_deleted) &&
+           (mkdirat(dir, name, 0755) == 0 || errno == EEXIST) &&
+           (!was_deleted || mark(dir, name, MERGE_OPAQUE));
+}
+
+/* Opens the folder @path, and makes those on its way that the archive has not listed. A symbolic
+ * link is followed only inside the layer. */
+static int open_folder(int top, char *path)
+{
+    int at = os_root_open(top, path, FOLDER);
+
+    if (at >= 0 || (errno != ENOENT && errno != ENOTDIR))
+        return at;
+    at = os_root_open(top, ".", FOLDER);
+    for (char *name = path, *end; at >= 0 && *name != '\0'; name = end + (*end == '/')) {
+        char after;
+        int next;
+
+        end = name + strcspn(name, "/");
+        after = *end;
+        *end = '\0';
+        next = os_root_open(top, path, FOLDER);
+        if (next < 0 && make_folder(at, name) && mark(at, name, MERGE_IMPLIED))
+            next = os_root_open(top, path, FOLDER);
+        *end = after;
+        close(at);
+        at = next;
+    }
+    return at;
+}
+
+/* Sets @folder to all of @path but its last part, which it returns. */
+static const char *split_path(const char *path, char folder[PATH_MAX])
+{
+    const char *slash = strrchr(path, '/');
+
+    snprintf(folder, PATH_MAX, "%.*s", slash != NULL ? (int)(slash - path) : 1,
+             slash != NULL ? path : ".");
+    return slash != NULL ? slash + 1 : path;
+}
+
+static const char *enter_parent(struct unpacking *u)
+{
+    char folder[PATH_MAX];
+    const char *name = split_path(u->entry.path, folder);
+
+    if (u->parent >= 0 && strcmp(folder, u->parent_path) == 0)
+        return name;
+    if (u->parent >= 0)
+        close(u->parent);
+    u->parent = open_folder(u->top, folder);
+    memcpy(u->parent_path, folder, strlen(folder) + 1);
+    return u->parent >= 0 ? name : NULL;
+}
+
+/* ---- entries ---- */
+
+/* An app has no ids above its block. Such an owner is an accident of the image's build, as in some
+ * packages of npm, and so the file belongs to root. */
+static uint32_t map_id(uint64_t id)
+{
+    return id < ID_BLOCK_SIZE ? (uint32_t)id : 0;
+}
+
+static bool set_owner_and_time(const struct unpacking *u, const char *name)
+{
+    const struct tar_entry *entry = &u->entry;
+    const struct timespec when = {entry->seconds < INT32_MAX ? (int32_t)entry->seconds : INT32_MAX,
+                                  (long)entry->nanoseconds};
+
+    return fchownat(u->parent, name, map_id(entry->uid), map_id(entry->gid), AT_SYMLINK_NOFOLLOW) ==
+               0 &&
+           utimensat(u->parent, name, (struct timespec[]){when, when}, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* A new owner would remove the setuid bit and the capabilities, so it comes first. As with Docker,
+ * an attribute that cannot be set is left out. */
+static bool set_details(const struct unpacking *u, const char *name, int fd)
+{
+    struct tar_attribute attribute = {0};
+
+    if (!set_owner_and_time(u, name) || fchmod(fd, (mode_t)(u->entry.mode & ALLPERMS)) != 0)
+        return false;
+    while (tar_next_attribute(&u->tar, &attribute))
+        (void)fsetxattr(fd, attribute.name, attribute.value, attribute.size, 0);
+    return true;
+}
+
+static bool add_folder(const struct unpacking *u, const char *name)
+{
+    int folder = make_folder(u->parent, name) ? os_layer_open(u->parent, name) : -1;
+    bool is_added;
+
+    if (folder < 0)
+        return false;
+    (void)fremovexattr(folder, MERGE_IMPLIED);
+    is_added = set_details(u, name, folder);
+    close(folder);
+    return is_added;
+}
+
+static bool add_file(struct unpacking *u, const char *name)
+{
+    int file = openat(u->parent, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    bool is_added = file >= 0;
+
+    while (is_added && u->tar.unread > 0) {
+        size_t size = u->tar.unread < COPY_BYTES ? (size_t)u->tar.unread : COPY_BYTES;
+
+        errno = ENODATA;
+        is_added = tar_read(&u->tar, u->bytes, size, NULL) == ERR_NONE &&
+                   os_write_all(file, u->bytes, size);
+    }
+    is_added = is_added && set_details(u, name, file);
+    if (file >= 0)
+        close(file);
+    return is_added;
+}
+
+static bool add_hard_link(const struct unpacking *u, const char *name)
+{
+    char folder[PATH_MAX];
+    const char *target = split_path(u->entry.target, folder);
+    int from = os_root_open(u->top, folder, FOLDER);
+    bool is_added = from >= 0 && linkat(from, target, u->parent, name, 0) == 0;
+
+    if (from >= 0)
+        close(from);
+    return is_added;
+}
+
+/* A whiteout deletes only what the layers below have. */
+static bool add_whiteout(const struct unpacking *u, const char *name)
+{
+    struct stat own;
+
+    if (strcmp(name, OPAQUE_WHITEOUT) == 0)
+        return mark(u->parent, ".", MERGE_OPAQUE);
+    if (name[0] == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+        return true;
+    if (os_fstatat(u->parent, name, &own, AT_SYMLINK_NOFOLLOW) != 0)
+        return mknodat(u->parent, name, S_IFCHR, 0) == 0;
+    return !S_ISDIR(own.st_mode) || mark(u->parent, name, MERGE_OPAQUE);
+}
+
+/* Only the Pi's root could make a device, so one becomes an empty file. */
+static bool create_entry(struct unpacking *u, const char *name)
+{
+    const struct tar_entry *entry = &u->entry;
+
+    if (entry->type == TAR_HARD_LINK)
+        return add_hard_link(u, name);
+    if (entry->type == TAR_SYMBOLIC_LINK)
+        return symlinkat(entry->target, u->parent, name) == 0 && set_owner_and_time(u, name);
+    if (entry->type == TAR_FIFO)
+        return mkfifoat(u->parent, name, 0600) == 0 && set_owner_and_time(u, name) &&
+               fchmodat(u->parent, name, (mode_t)(entry->mode & ALLPERMS), 0) == 0;
+    return add_file(u, name);
+}
+
+static bool add_entry(struct unpacking *u)
+{
+    const char *name = enter_parent(u);
+
+    if (name == NULL)
+        return false;
+    if (text_starts_with(name, WHITEOUT))
+        return add_whiteout(u, name + strlen(WHITEOUT));
+    if (u->entry.type == TAR_WHITEOUT)
+        return add_whiteout(u, name);
+    if (u->entry.type == TAR_FOLDER)
+        return add_folder(u, name);
+    return create_entry(u, name) ||
+           (errno == EEXIST && clear_name(u->parent, name, false, &(bool){false}) &&
+            create_entry(u, name));
+}
+
+static int explain_entry(const struct tar_entry *entry, struct err *err)
+{
+    bool is_of_card = errno == EIO || errno == EROFS || errno == ENOSPC || errno == EDQUOT ||
+                      errno == ENOMEM || errno == EUCLEAN;
+
+    return err_errno(err, is_of_card ? ERR_IO : ERR_INVALID, errno, "create /%.100s", entry->path);
+}
+
+/* Once the room is used up, it only counts. So the message has the whole size, and a layer that can
+ * never fit is not tried again. */
+static int add_entries(struct unpacking *u, uint64_t *written, struct err *err)
+{
+    uint64_t card, usable, bytes = 0;
+    int rc = os_folder_space(".", &card, &usable, err);
+
+    while (rc == ERR_NONE && bytes <= IMAGE_BYTES_MAX &&
+           (rc = tar_next(&u->tar, &u->entry, err)) == ERR_NONE && u->entry.type != TAR_END) {
+        bytes += (u->entry.size / DISK_BLOCK + 1) * DISK_BLOCK;
+        if (bytes <= usable && bytes <= IMAGE_BYTES_MAX && u->entry.path[0] != '\0' &&
+            !add_entry(u))
+            rc = explain_entry(&u->entry, err);
+    }
+    if (rc == ERR_NONE)
+        rc = judge_room(*written, bytes, card, usable, err);
+    *written += bytes;
+    return rc;
+}
+
+/* ---- the archive ---- */
+
+static size_t read_stream(void *stream, void *bytes, size_t size)
+{
+    return fread(bytes, 1, size, stream);
+}
+
+/* As for Docker, the content decides and not the media type. */
+static const char *choose_decompressor(int file)
+{
+    char start[4] = "";
+
+    if (pread(file, start, sizeof start, 0) > 0 && memcmp(start, "\x1f\x8b", 2) == 0)
+        return "gzip";
+    return memcmp(start, "\x28\xb5\x2f\xfd", sizeof start) == 0 ? "zstd" : NULL;
+}
+
+/* It is another process, so that it has a core of its own. Returns its output, or NULL. */
+static FILE *start_decompressor(int file, pid_t *pid)
+{
+    const char *program = choose_decompressor(file);
+    int ends[2];
+
+    if (program == NULL)
+        return fdopen(dup(file), "r");
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return NULL;
+    (void)fcntl(ends[0], F_SETPIPE_SZ, PIPE_BYTES);
+    *pid = fork();
+    if (*pid == 0) {
+        if (dup2(file, STDIN_FILENO) >= 0 && dup2(ends[1], STDOUT_FILENO) >= 0)
+            execlp(program, program, "--decompress", "--quiet", (char *)NULL);
+        _exit(EXIT_FAILURE);
+    }
+    close(ends[1]);
+    if (*pid > 0)
+        return fdopen(ends[0], "r");
+    close(ends[0]);
+    return NULL;
+}
+
+/* A decompressor that has been killed may have ended between two entries. */
+static int read_archive(struct unpacking *u, int file, uint64_t *written, struct err *err)
+{
+    pid_t decompressor = 0;
+    FILE *stream = start_decompressor(file, &decompressor);
+    int rc, status = 0;
+
+    if (stream == NULL)
+        return err_errno(err, ERR_IO, errno, "decompress it");
+    u->tar = (struct tar){read_stream, .context = stream};
+    rc = add_entries(u, written, err);
+    while (rc == ERR_NONE && fread(u->bytes, 1, sizeof u->bytes, stream) > 0)
+        continue;
+    if (ferror(stream))
+        rc = err_errno(err, ERR_IO, errno, "read it");
+    fclose(stream);
+    if (decompressor > 0 && waitpid(decompressor, &status, 0) != decompressor)
+        status = -1;
+    if (rc == ERR_NONE && status != 0)
+        rc = err_set(err, WIFEXITED(status) ? ERR_INVALID : ERR_IO, "it cannot be decompressed");
+    tar_free(&u->tar);
+    return rc;
+}
+
+int unpack_layer(const char *file, const char *folder, uint64_t *written, struct err *err)
+{
+    struct unpacking *u = calloc(1, sizeof *u);
+    int archive = open(file, O_RDONLY | O_CLOEXEC), rc;
+
+    if (u == NULL || archive < 0 || mkdir(folder, 0755) != 0 ||
+        (u->top = os_layer_open(AT_FDCWD, folder)) < 0) {
+        rc = err_errno(err, ERR_IO, errno, "create its folder");
+        goto err_after_open;
+    }
+    u->parent = -1;
+    rc = read_archive(u, archive, written, err);
+    if (u->parent >= 0)
+        close(u->parent);
+    close(u->top);
+err_after_open:
+    if (archive >= 0)
+        close(archive);
+    free(u);
+    return rc;
+}
