@@ -1,6 +1,7 @@
 """docs/reference/dockerfiles.md: the images that agent-build makes with the real buildah, without a
 cluster. The expected results are those of the reference and the source of Docker's builder."""
 
+import base64
 import hashlib
 import http.server
 import json
@@ -18,11 +19,28 @@ BASE = "FROM scratch AS base\nADD base.tar /\n"
 ODD = """it's "odd": $(id) `id` ${A} \\ <<X ä"""
 
 
+def list_base_files(layer, settings):
+    """What a registry serves for the image base:1."""
+    config = json.dumps({
+        "os": "linux", **OWN_PLATFORM, "history": [{"created": "2020-01-01T00:00:00Z"}],
+        "rootfs": {"type": "layers", "diff_ids": [compute_digest(layer.archive)]},
+        "config": settings}).encode()
+    blobs = [{"mediaType": OCI + kind, "digest": compute_digest(data), "size": len(data)}
+             for kind, data in (("config.v1+json", config), ("layer.v1.tar+gzip", layer.compressed))]
+    manifest = json.dumps({"schemaVersion": 2, "config": blobs[0], "layers": blobs[1:]})
+    return {"/v2/": b"{}", "/v2/base/manifests/1": manifest.encode(),
+            f"/v2/base/blobs/{blobs[0]['digest']}": config,
+            f"/v2/base/blobs/{blobs[1]['digest']}": layer.compressed}
+
+
 class Dockerfiles(Case):
     def setUp(self):
         super().setUp()
         self.count = 0
         self.before = []  # the command that starts agent-build
+        self.logins = None
+        self.authorization = None  # that the server demands
+        self.requests = []
 
     def attempt(self, dockerfile, files=None, **arguments):
         self.count += 1
@@ -32,10 +50,11 @@ class Dockerfiles(Case):
                           **(files or {})})
         options = [word for name, value in arguments.items()
                    for word in ("--env", f"IMAGE_ENV_{name}={value}")]
+        options += ["--logins", "input"] if self.logins else []
         said = run(*self.before, *self.command(
             "build", self.name, "--repository", self.repository, "--tree", tree, "--app", "app",
             "--program", flock.programs / "agent-image", "--dockerfile", "Dockerfile",
-            "--architecture", ARCHITECTURE, *options))
+            "--architecture", ARCHITECTURE, *options), input=f"{self.logins}\0")
         return said.stdout.splitlines()[-1]
 
     def make(self, dockerfile, files=None, **arguments):
@@ -68,6 +87,10 @@ class Dockerfiles(Case):
                        'mount --bind "$0" /etc/ssl/certs; exec "$@"', certificates]
 
         def get(request):
+            self.requests.append(request.path)
+            if request.headers["Authorization"] != self.authorization:
+                answer(request, 401, **{"WWW-Authenticate": 'Basic realm="lab"'})
+                return
             answer(request, 200 if request.path in files else 404, files.get(request.path, b""),
                    **{"Content-Type": OCI + "manifest.v1+json"})
 
@@ -144,21 +167,29 @@ COPY --chown=7 a /srv/root/
                                                            "srv/root/a")],
                          ["1000:0 755", "0:0 755", "1000:1000 755", "0:0 1777", "7:7 644"])
 
+    def test_a_private_base_is_pulled_once_and_no_run_has_its_login(self):
+        layer = Layer()
+        layer.entries.update(images.base().entries)
+        host = self.serve(list_base_files(layer.file("/npm", "x", owner=718322462), {}))
+        encoded = base64.b64encode(b"ann:made-up token").decode()
+        self.authorization = f"Basic {encoded}"
+        dockerfile = f"""FROM {host}/base:1
+RUN (env; cat /proc/*/environ /tmp/*.json /proc/*/root/tmp/*.json; true) >/seen 2>&1
+"""
+        self.assertRegex(self.attempt(dockerfile), "^failed")
+        self.logins = f"other.example bob:x\n{host} ann:made-up token\n"
+        self.make(dockerfile)
+        self.assertEqual(self.describe("npm"), "0:0 644")
+        self.assertEqual(run("grep", "-rlE", f"made-up token|{encoded}", self.state,
+                             check=False).stdout, "")
+        self.requests.clear()
+        self.make(dockerfile + "RUN true\n")
+        self.assertEqual(self.requests, [])
+
     def test_a_base_image_gives_its_variables_triggers_and_volumes(self):
-        layer = images.base()
-        config = json.dumps({
-            "os": "linux", **OWN_PLATFORM, "history": [{"created": "2020-01-01T00:00:00Z"}],
-            "rootfs": {"type": "layers", "diff_ids": [compute_digest(layer.archive)]},
-            "config": {"Env": ["PATH=/bin", "HOME_DIR=/srv/site"], "Volumes": {"/tmp": {}},
-                       "Cmd": ["old"], "WorkingDir": "/run",
-                       "OnBuild": ["ENV SEEN=$HOME_DIR", "RUN echo once >>/triggered"]}}).encode()
-        blobs = [{"mediaType": OCI + kind, "digest": compute_digest(data), "size": len(data)}
-                 for kind, data in (("config.v1+json", config),
-                                    ("layer.v1.tar+gzip", layer.compressed))]
-        manifest = json.dumps({"schemaVersion": 2, "config": blobs[0], "layers": blobs[1:]})
-        files = {"/v2/": b"{}", "/v2/base/manifests/1": manifest.encode(),
-                 f"/v2/base/blobs/{blobs[0]['digest']}": config,
-                 f"/v2/base/blobs/{blobs[1]['digest']}": layer.compressed}
+        files = list_base_files(images.base(), {
+            "Env": ["PATH=/bin", "HOME_DIR=/srv/site"], "Volumes": {"/tmp": {}}, "Cmd": ["old"],
+            "WorkingDir": "/run", "OnBuild": ["ENV SEEN=$HOME_DIR", "RUN echo once >>/triggered"]})
         host = self.serve(files)
         dockerfile = f"""FROM {host}/base:1
 COPY --from={host}/base:1 /etc/passwd ${{SEEN%/*}}/

@@ -11,6 +11,12 @@ from flock import eventually
 from image_lab import FAULTY, HOST, LOGIN, OPEN, WITH_TOKENS, ImageTest
 from debian_images import Layer
 
+S6_OVERLAY_INIT = """#!/bin/sh -e
+[ "$(stat -c %u /run)" = "$(id -u)" ] || exit 100
+mkdir -p /run/s6
+exec httpd -f -p 80 -h /app
+"""
+
 
 class Mistakes(ImageTest):
     @classmethod
@@ -70,6 +76,31 @@ class Mistakes(ImageTest):
                 self.shell("builds", "own", check=False).stdout,
                 self.sh("own", "env"), *(pi.log.read_text() for pi in self.flock.pis)]
         self.assertNotIn(LOGIN[1], "".join(seen))
+
+    def test_one_login_serves_all_apps(self) -> None:
+        private = self.registry.push("ann/shop:1", images.dropping("shop"), port=WITH_TOKENS)
+        registry = f"http://{HOST}:{WITH_TOKENS}"
+        self.refused(f"image login {registry} --login USER", "add", "shop", private)
+        self.refused("is no registry", "login", "ann", "--login", LOGIN[0], input=LOGIN[1])
+        self.image("login", registry, "--login", LOGIN[0], input=LOGIN[1])
+        self.push_with_base("shop", {
+            "compose.yaml": f'services:\n  web: {{image: "{private}", ports: ["80:80"]}}\n'
+                            "  worker: {build: ., stop_signal: SIGKILL}\n",
+            "Dockerfile": "FROM scratch\nADD base.tar /\nRUN env >/seen\nCMD sleep 1000\n"})
+        self.assertEqual(self.get("shop"), "shop")
+        self.assertNotIn(LOGIN[1], self.in_cluster("log", "-p", "--", "apps/registry-logins") +
+                         self.sh("shop-worker", "cat /seen; env"))
+        self.image("logout", registry)
+        self.refused("if it is private", "show", private)
+
+    def test_s6_overlay_owns_run_as_another_user(self) -> None:
+        """Its preinit exits with 100 unless it does, or can use a setuid program."""
+        preinit = Layer().folder("/package/admin/s6-overlay-3").link(
+            "/package/admin/s6-overlay", "s6-overlay-3").file("/init", S6_OVERLAY_INIT)
+        self.image("add", "six", self.registry.push(
+            "six:1", images.dropping("six").changed(preinit, Entrypoint=["/init"])),
+            "--user", "1000:1000")
+        self.assertEqual(self.get("six"), "six")
 
     def test_a_rate_limit_and_a_pull_that_is_cut_off(self) -> None:
         newer = self.registry.push("notes:2", images.dropping("2"), port=FAULTY)

@@ -9,6 +9,7 @@
 
 #include "agent/core/node.h"
 #include "agent/deploy/builds/helper/os_results.h"
+#include "agent/deploy/builds/uv_logins.h"
 #include "agent/supervisor/instance/instance_secret.h"
 #include "agent/supervisor/process/os_platform.h"
 #include "agent/sys/os_clock.h"
@@ -17,7 +18,7 @@
 #define NAMES "workloads" /* beside the results: for each id, a link to its workload's name */
 #define FIXED_ARGS 11
 #define VISIBLE_MAX 5
-#define OPTIONS_MAX (12 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
+#define OPTIONS_MAX (13 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
 #define ARGS_MAX (FIXED_ARGS + 2 * OPTIONS_MAX + DESIRED_ARGS_MAX)
 
 /* ---- names for agentctl builds; they are optional, so errors are ignored ---- */
@@ -78,6 +79,23 @@ static void on_report(void *context, const struct job_report *report)
         journal_report(builder->journal, EFFECT_ERROR, SUBJECT, "%s", item->shown.reason);
 }
 
+/* A pull gets only the login for its registry. The first of its arguments is its --image. */
+static char *open_logins(const struct builder *builder, const struct plan_item *item)
+{
+    if (!item->is_image)
+        return NULL;
+    if (item->job.kind == JOB_BUILD)
+        return logins_open_all(builder->self);
+    return logins_open_one(builder->self, item->arguments.data + sizeof "--image");
+}
+
+static void write_secret(struct uv_job *process, const char *secret)
+{
+    if (process != NULL && secret != NULL &&
+        uv_job_write(process, secret, strlen(secret) + 1) != ERR_NONE)
+        uv_job_kill(process, SIGTERM);
+}
+
 static void start_job(void *context, struct queued_job *job)
 {
     struct builder *builder = context;
@@ -97,7 +115,7 @@ static void start_job(void *context, struct queued_job *job)
                                       "--path",
                                       config->workload_path};
     size_t count = FIXED_ARGS;
-    char folders[2 * PATH_MAX];
+    char folders[2 * PATH_MAX], *logins;
     struct uv_job *process;
     struct err err;
     int peer = -1;
@@ -111,6 +129,11 @@ static void start_job(void *context, struct queued_job *job)
         args[count++] = "--program";
         args[count++] = builder->image_program;
         peer = builder->ask_peers(builder->peers_context, item);
+    }
+    logins = open_logins(builder, item);
+    if (logins != NULL) {
+        args[count++] = "--logins";
+        args[count++] = "input";
     }
     if (peer >= 0) {
         args[count++] = "--peers";
@@ -131,9 +154,10 @@ static void start_job(void *context, struct queued_job *job)
     process = uv_jobs_spawn_with_file(builder->jobs, job, args, peer);
     if (peer >= 0)
         close(peer);
-    for (size_t i = 0; process != NULL && i < RESULT_SECRETS_MAX && item->secrets[i] != NULL; i++)
-        if (uv_job_write(process, item->secrets[i], strlen(item->secrets[i]) + 1) != ERR_NONE)
-            uv_job_kill(process, SIGTERM);
+    for (size_t i = 0; i < RESULT_SECRETS_MAX; i++)
+        write_secret(process, item->secrets[i]);
+    write_secret(process, logins);
+    instance_secret_free(logins);
 }
 
 struct keeping {

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/core/node.h"
+#include "agent/deploy/builds/uv_logins.h"
 #include "agent/desired/image/name.h"
 #include "agent/desired/kinds.h"
 #include "agent/desired/results.h"
@@ -136,6 +137,8 @@ int registry_client_ask(struct registry_client *client, const struct registry_or
                                            order->done, order->context};
     rc = question->output >= 0 ? open_login(client, order, &sealed_login, err)
                                : err_errno(err, ERR_IO, errno, "start " IMAGE_PROGRAM);
+    if (rc == ERR_NONE && sealed_login == NULL && order->login == NULL)
+        sealed_login = logins_open_one(client->self, order->image);
     if (rc == ERR_NONE)
         rc =
             start_program(question, order, sealed_login != NULL ? sealed_login : order->login, err);

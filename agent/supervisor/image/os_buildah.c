@@ -16,14 +16,19 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/encoding.h"
 
 /* These are in the sandbox's own /tmp. */
 #define STEPS_FILE "/tmp/Dockerfile"
 #define RUN_ROOT "/tmp/buildah"
 #define REGISTRIES_FILE "/tmp/registries.conf"
+#define LOGINS_FILE "/tmp/auth.json"
 #define BASE_FOLDER "/tmp/base"
 
 #define WORDS_MAX 160
+#define LOGIN_LINE_MAX 8192
+/* A file with an owner outside the id block belongs to root, as in a pulled image. */
+#define ANY_OWNER "--storage-opt=overlay.ignore_chown_errors=true"
 #define STEP_BEGIN "STEP "
 #define STEP_END "--> " /* buildah prints this and the id of each step's image */
 #define STEP_FAILURE "Error: building at STEP \""
@@ -54,7 +59,7 @@ static void add_word(struct command *command, const char *word)
 static struct command make_command(const struct buildah *b, const char *const *words)
 {
     struct command command = {
-        {"buildah", "--root", b->store, "--runroot", RUN_ROOT, "--storage-driver=overlay"}, 0};
+        {"buildah", "--root", b->store, "--runroot", RUN_ROOT, "--storage-driver=overlay", ANY_OWNER}, 0};
 
     command.count = text_list_count(command.words);
     for (; *words != NULL; words++)
@@ -324,20 +329,30 @@ static int hide_volumes_and_triggers(struct buildah *b, const json_t *original,
     return rc;
 }
 
+/* With a platform, buildah's own policy would ask the registry for each build, and follow the tag. */
+static int pull_if_missing(struct buildah *b, const char *name, const char *platform,
+                           char id[STORE_ID_TEXT], struct err *err)
+{
+    const struct command look = make_command(
+        b, (const char *const[]){"pull", "--policy=never", "--platform", platform, name, NULL});
+    const struct command pull =
+        make_command(b, (const char *const[]){"pull", "--platform", platform, name, NULL});
+    char answer[PATH_MAX];
+
+    if (ask(&look, answer, NULL) != ERR_NONE || strlen(answer) != STORE_ID_TEXT - 1)
+        return make_image(b, &pull, "", id, err);
+    memcpy(id, answer, STORE_ID_TEXT);
+    text_put(&b->used, "%s\n", id);
+    return ERR_NONE;
+}
+
 int buildah_find_image(void *b, const char *name, const char *platform, json_t **image,
                        struct err *err)
 {
-    struct command command = make_command(b, (const char *const[]){"pull", NULL});
     json_t *whole, *config;
     char id[STORE_ID_TEXT];
-    int rc;
+    int rc = pull_if_missing(b, name, platform, id, err);
 
-    if (platform[0] != '\0') {
-        add_word(&command, "--platform");
-        add_word(&command, platform);
-    }
-    add_word(&command, name);
-    rc = make_image(b, &command, "", id, err);
     if (rc != ERR_NONE)
         return err_wrap(err, "pull %.200s", name);
     whole = store_load_config(((struct buildah *)b)->store, id);
@@ -398,6 +413,31 @@ int buildah_open(struct buildah *b, const char *home, struct err *err)
          setenv("BUILDAH_NOPIVOT", "1", 1) != 0 ||
          setenv("CONTAINERS_REGISTRIES_CONF", REGISTRIES_FILE, 1) != 0))
         rc = err_errno(err, ERR_IO, errno, "prepare to run buildah");
+    return rc;
+}
+
+/* An earlier RUN may have left a configuration in the cache, which could name a program to run. So
+ * that is not buildah's home now. */
+int buildah_log_in(const char *logins, struct err *err)
+{
+    char line[LOGIN_LINE_MAX], encoded[BASE64_TEXT(LOGIN_LINE_MAX)];
+    json_t *file = json_pack("{s:{}}", "auths");
+    int rc = ERR_NONE;
+
+    while (text_next_line(&logins, line, sizeof line)) {
+        char *login = line;
+        const char *registry = strsep(&login, " ");
+
+        if (login == NULL || text_starts_with(registry, "http://")) /* a FROM needs TLS */
+            continue;
+        (void)base64_encode(BASE64_STANDARD, login, strlen(login), encoded);
+        (void)json_object_set_new(json_object_get(file, "auths"), registry,
+                                  json_pack("{s:s}", "auth", encoded));
+    }
+    if (json_dump_file(file, LOGINS_FILE, 0) != 0 ||
+        setenv("REGISTRY_AUTH_FILE", LOGINS_FILE, 1) != 0 || setenv("HOME", RUN_ROOT, 1) != 0)
+        rc = err_errno(err, ERR_IO, errno, "give buildah the logins");
+    json_decref(file);
     return rc;
 }
 

@@ -22,6 +22,9 @@ struct buildah {
 /* Prepares this process, and the store in @home. Call buildah_close, after an error too. */
 int buildah_open(struct buildah *b, const char *home, struct err *err);
 
+/* Gives buildah the lines @logins, each "REGISTRY USER:PASSWORD". No RUN may follow in this sandbox. */
+int buildah_log_in(const char *logins, struct err *err);
+
 /* As dockerfile_input.find_image, for a struct buildah. It pulls what the store lacks. */
 int buildah_find_image(void *b, const char *name, const char *platform, json_t **image,
                        struct err *err);

@@ -31,6 +31,7 @@
 
 #define CRUN_STATE (BUNDLE_FOLDER "/state")
 #define RESOLVER "/etc/resolv.conf"
+#define S6_OVERLAY "package/admin/s6-overlay"
 #define RESOLVER_MAX 4096
 #define SIGNAL_STATUS 128
 #define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
@@ -78,6 +79,40 @@ static int make_volumes(int root, const char *volumes, const struct bundle_user 
     while (rc == ERR_NONE && text_next_line(&volumes, path, sizeof path))
         rc = make_volume(root, path, user, err);
     return rc;
+}
+
+/* s6-overlay needs /run to belong to its user. It would take that with a setuid program, which has
+ * no effect here. Closes @run. */
+static int give_run_to_s6_overlay(int root, int run, const struct bundle_user *user,
+                                  struct err *err)
+{
+    int s6_overlay = user->uid != 0 ? os_root_open(root, S6_OVERLAY, O_PATH) : -1, rc = ERR_NONE;
+
+    if (s6_overlay >= 0 && run >= 0 &&
+        (fchown(run, user->uid, user->gid) != 0 || fchmod(run, 0755) != 0))
+        rc = err_errno(err, ERR_IO, errno, "give /run to the user of s6-overlay");
+    if (s6_overlay >= 0)
+        close(s6_overlay);
+    if (run >= 0)
+        close(run);
+    return rc;
+}
+
+/* Its /run is the image's folder, or a tmpfs. A folder of the Pi keeps its owner. */
+static int open_run(int root, const char *mounts)
+{
+    char line[CONTAINER_MOUNT_LINE_MAX], source[PATH_MAX];
+    struct kind_mount mount;
+
+    for (size_t i = 0; mounts != NULL && container_mount_next(&mounts, line, &mount); i++) {
+        if (strcmp(mount.path, "/run") != 0)
+            continue;
+        snprintf(source, sizeof source, BUNDLE_MOUNT, i);
+        return mount.type == CONTAINER_MOUNT_TMPFS || mount.type == CONTAINER_MOUNT_IMAGE
+                   ? open(source, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+                   : -1;
+    }
+    return os_root_open(root, "run", O_RDONLY | O_DIRECTORY);
 }
 
 static void put_volume_mount(const char *path, struct text *lines)
@@ -280,6 +315,8 @@ static int prepare_bundle(const struct container_order *given, int root, const j
         rc = err_errno(err, ERR_IO, errno, "create " BUNDLE_FOLDER);
     if (rc == ERR_NONE && order.mounts != NULL)
         rc = mounts_prepare(&order, root, user, err);
+    if (rc == ERR_NONE)
+        rc = give_run_to_s6_overlay(root, open_run(root, order.mounts), user, err);
     if (rc == ERR_NONE)
         rc = write_bundle(&order, config, user, err);
     text_free(&mounts);

@@ -156,39 +156,41 @@ static int export_image(const char *store, const char *id, json_t *config, struc
     return rc;
 }
 
-static int build_text(struct dockerfile_input *input, const char *dockerfile, int context,
+static int build_text(struct dockerfile_input *input, const struct dockerfile_order *order, int context,
                       int *status, struct err *err)
 {
     const char *variable = getenv("HOME"), *home = variable != NULL ? variable : "";
     struct dockerfile_plan plan = {0};
+    bool builds = order->logins == NULL;
     struct buildah buildah;
     char id[STORE_ID_TEXT];
     int rc = buildah_open(&buildah, home, err);
 
     input->context = &buildah;
     input->find_image = buildah_find_image;
+    if (rc == ERR_NONE && order->logins != NULL)
+        rc = buildah_log_in(order->logins, err);
     if (rc == ERR_NONE)
         rc = dockerfile_plan(input, &plan, err);
     if (rc == ERR_NONE)
-        rc = check_plan(&plan, dockerfile, err);
-    if (rc == ERR_NONE)
+        rc = check_plan(&plan, order->path, err);
+    if (rc == ERR_NONE && builds)
         rc = build_steps_run(&buildah, &plan, context, id, err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && builds)
         rc = chdir(home) == 0 ? export_image(buildah.store, id, plan.result->config, err)
                               : err_errno(err, ERR_IO, errno, "open the build's cache");
     *status = buildah.status;
-    buildah_close(&buildah, rc == ERR_NONE);
+    buildah_close(&buildah, rc == ERR_NONE && builds);
     dockerfile_plan_free(&plan);
     input->context = NULL;
     return rc;
 }
 
-int dockerfile_build(const char *dockerfile, const char *target, const char *architecture,
-                     int *status, struct err *err)
+int dockerfile_build(const struct dockerfile_order *order, int *status, struct err *err)
 {
     int context = open(IMAGE_CONTEXT, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
-    struct dockerfile_input input = {.target = target[0] != '\0' ? target : NULL,
-                                     .architecture = architecture};
+    struct dockerfile_input input = {.target = order->target[0] != '\0' ? order->target : NULL,
+                                     .architecture = order->architecture};
     struct text plain = {0};
     json_t *arguments;
 
@@ -196,14 +198,14 @@ int dockerfile_build(const char *dockerfile, const char *target, const char *arc
     if (context < 0)
         return err_errno(err, ERR_IO, errno, "open the build's context");
     arguments = list_arguments();
-    rc = arguments != NULL ? read_plain(context, dockerfile, &plain, err)
+    rc = arguments != NULL ? read_plain(context, order->path, &plain, err)
                            : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (rc == ERR_NONE)
-        rc = remove_ignored_files(context, dockerfile, err);
+    if (rc == ERR_NONE && order->logins == NULL)
+        rc = remove_ignored_files(context, order->path, err);
     input.text = plain.data;
     input.arguments = arguments;
     if (rc == ERR_NONE)
-        rc = build_text(&input, dockerfile, context, status, err);
+        rc = build_text(&input, order, context, status, err);
     json_decref(arguments);
     text_free(&plain);
     close(context);

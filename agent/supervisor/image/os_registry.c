@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/image/login.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/version_tag.h"
 #include "agent/sys/os_child.h"
@@ -130,26 +131,27 @@ static int run_curl(const struct registry *registry, const struct text *config,
 static int explain_status(const struct registry *registry, long status, struct err *err)
 {
     const char *host = registry->name.registry;
+    char written[LOGIN_REGISTRY_MAX];
     bool is_refused = status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN;
 
     /* Docker Hub and ghcr.io do not tell a missing repository from a private one. */
     if (is_refused && registry->login == NULL)
         return err_set(err, ERR_AUTH,
                        "%.80s has no public image of that name. Check the spelling, or if it is "
-                       "private, give a login with --login USER",
-                       host);
+                       "private, give a login with: image login %.80s --login USER",
+                       host, login_format_registry(&registry->name, written));
     if (is_refused)
         return err_set(err, ERR_AUTH,
                        "%.80s has refused the login, or has no such image for it. Check the name, "
-                       "and give the login again with --login USER",
-                       host);
+                       "and give the login again: image login %.80s --login USER",
+                       host, login_format_registry(&registry->name, written));
     if (status == HTTP_NOT_FOUND)
         return err_set(err, ERR_NOTFOUND, "%.80s has no such %s. Check the spelling", host,
                        registry->name.digest[0] != '\0' ? "image or digest" : "image or tag");
     if (status == HTTP_TOO_MANY)
         return err_set(err, ERR_UNREACHABLE,
                        "the rate limit of %.80s is reached. Try again in some hours, or give a "
-                       "login with --login USER, which may have a higher limit",
+                       "login with \"image login\", which may have a higher limit",
                        host);
     if (status >= HTTP_SERVER_ERROR || status == HTTP_TIMEOUT)
         return err_set(err, ERR_UNREACHABLE, "%.80s has answered with status %ld. Try again later",

@@ -6,7 +6,8 @@
  *   blocked TEXT    this node is at fault: no network, a full disk. A later try may succeed
  *   failed TEXT     the commit is at fault: a compiler error, a wrong checksum, a limit
  *
- * Standard input has the value of each --secret, with a zero byte after it.
+ * Standard input has the value of each --secret, with a zero byte after it. With "--logins input",
+ * those follow in the same way.
  *
  * With "--peers ask", a job for an image first waits for the descriptor JOB_PEER.
  *
@@ -128,6 +129,8 @@ static bool set_option(struct arguments *arguments, const char *name, const char
     }
     if (strcmp(name, "--env") == 0)
         return strchr(value, '=') != NULL && append(order->env, JOB_ENV_MAX, value);
+    if (strcmp(name, "--logins") == 0)
+        return order->has_logins = true;
     if (strcmp(name, "--peers") == 0)
         return order->asks_peers = fcntl(JOB_PEER, F_SETFD, FD_CLOEXEC) == 0;
     if (strcmp(name, "--visible") == 0)
@@ -190,17 +193,24 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
     return i + 1 != argc && is_complete(arguments);
 }
 
+static bool read_value(const char **value)
+{
+    char *text = NULL;
+    size_t size = 0;
+    ssize_t len = getdelim(&text, &size, '\0', stdin);
+
+    *value = text;
+    return len > 0 && text[len - 1] == '\0';
+}
+
 static int read_secrets(struct job_order *order, struct err *err)
 {
-    for (size_t i = 0; order->secrets[i] != NULL; i++) {
-        char *value = NULL;
-        size_t size = 0;
-        ssize_t len = getdelim(&value, &size, '\0', stdin);
+    bool has_all = true;
 
-        order->values[i] = value;
-        if (len <= 0 || value[len - 1] != '\0')
-            return err_set(err, ERR_IO, "agentd has not sent the secrets of the build");
-    }
+    for (size_t i = 0; has_all && order->secrets[i] != NULL; i++)
+        has_all = read_value(&order->values[i]);
+    if (!has_all || (order->has_logins && !read_value(&order->logins)))
+        return err_set(err, ERR_IO, "agentd has not sent the secrets of the build");
     return ERR_NONE;
 }
 
@@ -500,5 +510,6 @@ int main(int argc, char **argv)
     text_free(&arguments.keep);
     for (size_t i = 0; i < JOB_SECRETS_MAX; i++)
         free((void *)arguments.order.values[i]);
+    free((void *)arguments.order.logins);
     return 0;
 }

@@ -153,10 +153,10 @@ static int run_command(struct job *job, const struct job_command *command, struc
                    status == NOT_FOUND_STATUS ? " (is its package in build.packages?)" : "");
 }
 
-static int run_with_secrets(struct job *job, const char *const *argv, const char *folder,
+static int run_with_secrets(struct job *job, const char *const *argv, const char *folder, const char *variable,
                             struct err *err)
 {
-    char *env[JOB_ENV_MAX + 1] = {NULL};
+    char *env[JOB_ENV_MAX + 2] = {NULL};
     const struct job_command command = {
         .argv = argv, .folder = folder, .env = (const char *const *)env, .is_build = true};
     int rc = ERR_NONE;
@@ -166,6 +166,9 @@ static int run_with_secrets(struct job *job, const char *const *argv, const char
         if (env[i] == NULL)
             rc = err_set(err, ERR_NOMEM, "start the build: %s", err_text(ERR_NOMEM));
     }
+    if (rc == ERR_NONE && variable != NULL &&
+        (env[text_list_count(command.env)] = strdup(variable)) == NULL)
+        rc = err_set(err, ERR_NOMEM, "start the build: %s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = run_command(job, &command, err);
     for (size_t i = 0; env[i] != NULL; i++)
@@ -173,7 +176,7 @@ static int run_with_secrets(struct job *job, const char *const *argv, const char
     return rc;
 }
 
-int job_run_build(struct job *job, const char *const *argv, const char *folder, struct err *err)
+int job_run_build(struct job *job, const char *const *argv, const char *folder, const char *variable, struct err *err)
 {
     char mark[PATH_MAX];
     int rc = os_path_format(mark, err, "%s.in-use", job->cache);
@@ -183,7 +186,7 @@ int job_run_build(struct job *job, const char *const *argv, const char *folder, 
     if (rc != ERR_NONE)
         return rc;
     job_report("progress", "building");
-    rc = run_with_secrets(job, argv, folder, err);
+    rc = run_with_secrets(job, argv, folder, variable, err);
     if (rc != ERR_BUSY && os_folder_sync(job->cache, NULL) == ERR_NONE)
         (void)unlink(mark);
     return rc;
@@ -213,14 +216,14 @@ static int run_with_reuse(struct job *job, struct reuse *reuse, struct err *err)
 
     if (job->reused != NULL)
         build_log_note(&job->log, "no dependency has changed, so none is installed");
-    rc = job_run_build(job, job->order->command, job->result, err);
+    rc = job_run_build(job, job->order->command, job->result, NULL, err);
     if (rc == ERR_INVALID && job->reused != NULL && !reuse->copies_all && job->cause.was_denied) {
         build_log_note(&job->log, "the build may write to its dependencies, so it starts again "
                                   "with a copy of them");
         reuse->copies_all = true;
         rc = prepare_folders(job, reuse, err);
         if (rc == ERR_NONE)
-            rc = job_run_build(job, job->order->command, job->result, err);
+            rc = job_run_build(job, job->order->command, job->result, NULL, err);
     }
     if (rc == ERR_NONE)
         reuse_remember(job, reuse);

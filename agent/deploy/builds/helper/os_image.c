@@ -156,8 +156,8 @@ int job_pull(struct job *job, uint64_t *bytes, struct err *err)
     int rc;
 
     snprintf(name, sizeof name, MAKING "%s", order->id);
-    if (order->values[0] != NULL)
-        text_put(&login, IMAGE_LOGIN_VARIABLE "=%s", order->values[0]);
+    if (order->values[0] != NULL || order->logins != NULL)
+        text_put(&login, IMAGE_LOGIN_VARIABLE "=%s", order->values[0] != NULL ? order->values[0] : order->logins);
     env[0] = login.data;
     job_report("progress", "downloading");
     build_log_note(&job->log, "pulling %s", order->image);
@@ -226,6 +226,23 @@ int job_receive_image(struct job *job, uint64_t *bytes, struct err *err)
 
 /* ---- built images ---- */
 
+/* A RUN can read the memory and the files of the processes that have started it. So the logins go
+ * to a command of their own, whose sandbox is gone by then. */
+static int pull_bases(struct job *job, struct err *err)
+{
+    const struct job_order *order = job->order;
+    const char *const argv[] = {order->program, "bases", order->dockerfile,
+                                order->target != NULL ? order->target : "", order->architecture, NULL};
+    struct text logins = {0};
+    int rc;
+
+    text_put(&logins, IMAGE_LOGINS_VARIABLE "=%s", order->logins);
+    rc = logins.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                       : job_run_build(job, argv, job->work, logins.data, err);
+    text_free(&logins);
+    return rc;
+}
+
 /* The image's files are hard links to those of buildah's layers, so they are made in the cache. */
 int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
 {
@@ -240,7 +257,9 @@ int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
         rc = job_copy_sources(job, context, err);
     if (rc == ERR_NONE)
         rc = finish_programs(job, context, true, err);
+    if (rc == ERR_NONE && order->logins != NULL)
+        rc = pull_bases(job, err);
     if (rc == ERR_NONE)
-        rc = job_run_build(job, argv, job->work, err);
+        rc = job_run_build(job, argv, job->work, NULL, err);
     return rc == ERR_NONE ? keep_image(job, job->cache, order->cache, bytes, err) : rc;
 }

@@ -59,6 +59,9 @@ struct job_order {
     const char *architecture;
     const char *dockerfile, *target; /* in place of a command; the target may be NULL */
     const char *program;             /* agent-image; NULL: the result is no image */
+    /* The cluster's, from standard input, as agent-image takes them; or NULL. */
+    const char *logins;
+    bool has_logins;
     bool asks_peers;                 /* it has JOB_PEER */
 };
 
@@ -136,7 +139,8 @@ int job_build_image(struct job *job, uint64_t *bytes, struct err *err);
 /* os_build.c: copies the sources to the new @folder. */
 int job_copy_sources(struct job *job, const char *folder, struct err *err);
 
-/* Runs @argv in @folder as the command of a build: with the cache and the order's variables. */
-int job_run_build(struct job *job, const char *const *argv, const char *folder, struct err *err);
+/* Runs @argv in @folder as the command of a build: with the cache, the order's variables, and the
+ * further one @variable, which may be NULL. */
+int job_run_build(struct job *job, const char *const *argv, const char *folder, const char *variable, struct err *err);
 
 #endif

@@ -37,6 +37,10 @@ static int cmd_image(const struct context *context, int argc, char **argv)
         return own == 1 && has_only(line, for_all)
                    ? image_update_all(context)
                    : usage("image", "update --all takes no app, image or other option");
+    if (strcmp(verb, "login") == 0 && own == 2)
+        return image_log_in(context, argv[1]);
+    if (strcmp(verb, "logout") == 0 && own == 2)
+        return image_log_out(context, argv[1]);
     if (own >= 2 && !name_valid(argv[1]))
         return usage("image", "needs the app's name before the image's: use a-z, 0-9 and -");
     if (strcmp(verb, "add") == 0 && own == 3)
@@ -76,7 +80,7 @@ const struct command image_command = {
     .arguments = "[list | add APP IMAGE | update APP [IMAGE] | set APP | reset APP | show APP | "
                  "check | schedule [WHEN]] [-- ARGUMENTS]",
     .summary = "run a container image as an app",
-    .help = "add pins the image's digest in a commit, and every Pi pulls it. Its ports, volumes,\n"
+    .help = "add pins the image's digest in a commit, and every Pi gets it. Its ports, volumes,\n"
             "variables and health check come from the image. What it writes is kept and copied\n"
             "as for any app, also outside its volumes. ARGUMENTS replace the image's command.\n\n"
             "update takes what the tag stands for now, or another IMAGE or :TAG, after a\n"
@@ -86,13 +90,15 @@ const struct command image_command = {
             "update --all by itself: WHEN is weekly, five cron fields, or off.\n\n"
             "reset starts an app or a service without what it has written outside its\n"
             "volumes, as a new container of Docker starts. Those files are set aside.\n\n"
+            "login REGISTRY --login USER stores a login for all apps, Compose files and\n"
+            "Dockerfiles. logout REGISTRY removes it.\n\n"
             "From your PC: ssh covey@pi1.local image ...\n",
     .examples = "  agentctl image add git gitea/gitea:1.22 --publish 2222:22\n"
                 "  agentctl image add dns ghcr.io/me/dns:2 --publish 53/udp --replicas 2\n"
                 "  agentctl image update git :1.23\n"
                 "  agentctl image update --all\n"
                 "  agentctl image schedule weekly\n"
-                "  cat token.txt | agentctl image add shop ghcr.io/me/shop --login me\n",
+                "  cat token.txt | agentctl image login ghcr.io --login me\n",
     .options = image_options,
     .run = cmd_image,
 };

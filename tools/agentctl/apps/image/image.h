@@ -11,6 +11,10 @@
 /* Sets *@login to USER:PASSWORD for --login, which secret_free frees, or leaves it NULL. */
 int image_read_login(const struct context *context, char **login, struct err *err);
 
+/* image login and logout. Each returns the exit status. */
+int image_log_in(const struct context *context, const char *registry);
+int image_log_out(const struct context *context, const char *registry);
+
 /* ---- each of these returns the exit status ---- */
 
 enum image_verb { IMAGE_ADD, IMAGE_UPDATE, IMAGE_SET };
