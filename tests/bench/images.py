@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import json
+import os
 import re
 import socket
 import subprocess
@@ -15,7 +16,8 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/lab"))  # its flock.py takes the place of this folder's
 import debian_images as images  # noqa: E402
 import flock  # noqa: E402
-from image_lab import ImageTest  # noqa: E402
+import test_secret  # noqa: E402
+from image_lab import OPEN, ImageTest  # noqa: E402
 from images_files import FilesBench  # noqa: E402
 from network_lab import find_holder  # noqa: E402
 from proc import list_descendants  # noqa: E402
@@ -79,6 +81,7 @@ def find_parent(pid: int) -> int:
 
 class Bench(ImageTest):
     rounds = 1
+    store = "podman"
 
     def answers(self, host: str, address: tuple[str, int]) -> bool:
         with self.flock.socket(host, socket.AF_INET) as link, contextlib.suppress(OSError):
@@ -92,7 +95,7 @@ class Bench(ImageTest):
         return self.answers("pi2", (flock.ADDRESS["client"], PUBLISHED))
 
     def podman(self, *words: object) -> str:
-        store = self.flock.folder / "podman"
+        store = self.flock.folder / self.store
         return flock.run("nsenter", f"--target={self.podman_host.pid}", "--net", "--mount",
                          "podman", "--root", store / "root", "--runroot", store / "run", "--tmpdir",
                          store / "tmp", "--cgroup-manager=cgroupfs", "--events-backend=none",
@@ -119,7 +122,7 @@ class Bench(ImageTest):
             self.podman("rm", "--force", "web")
         report.add("from the accepted commit to a pulled image's first answer, median",
                    median(ours),
-                   "s", goal=median(theirs), peer=median(theirs), samples=ours)
+                   "s", goal=median(theirs) / 2, peer=median(theirs), samples=ours)
         report.add("the same from the command, which makes that commit", median(whole), "s",
                    peer=median(theirs))
 
@@ -236,12 +239,15 @@ class Bench(ImageTest):
         self.flock.settle()
         self.shell("stop", "dns")
 
-    def measure(self, report: Report) -> None:
-        self.measure_power_cut(report)
+    def start_podman_host(self) -> None:
         self.podman_host = self.enterClassContext(subprocess.Popen(
             ["nsenter", f"--net=/run/netns/{self.flock.prefix}-client", "unshare", "--mount", "sh",
              "-c", PODMAN_MOUNTS], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
         self.podman_host.stdout.readline()
+
+    def measure(self, report: Report) -> None:
+        self.measure_power_cut(report)
+        self.start_podman_host()
         quiet = images.Layer().file("/etc/nginx/nginx.conf", QUIET_CONFIG)
         self.name = self.registry.push("nginx:1", images.nginx().changed(quiet))
         self.image("add", "web", self.name, "--node", "pi1", "--publish", f"{PUBLISHED}:80")
@@ -255,10 +261,90 @@ class Bench(ImageTest):
             self.podman("rm", "--force", "--time=0", "--all")
 
 
+def make_large_layer() -> images.Layer:
+    """1 GB in 100,000 files and 5,000 folders, which compress to a third as programs do."""
+    layer = images.Layer()
+    for number in range(100_000):
+        layer.add(f"/usr/share/large/{number // 20}/{number}", os.urandom(3333) * 3, mode=0o644)
+    return layer
+
+
+class LayersBench(Bench):
+    """A second store of podman stands for its second host."""
+    make = test_secret.Flock  # the lab's cards are too small
+
+    def count_sent_mib(self) -> float:
+        log = (self.registry.folder / f"{OPEN}.log").read_text()
+        return sum(map(int, re.findall(r'"GET /v2/\S+ HTTP/1.1" 200 (\d+)', log))) / (1 << 20)
+
+    @staticmethod
+    def measure_mib(folder: Path) -> float:
+        said = flock.run("du", "-sxk", folder, check=False).stdout
+        return int(said.split()[0]) / 1024 if said else 0
+
+    def publish(self, tagged: str, base: images.Image) -> None:
+        own = images.Layer().add("/srv/own", os.urandom(2 << 20))
+        self.name = self.registry.push(tagged, base.changed(own))
+
+    def pull_on(self, *stores: str) -> None:
+        for self.store in stores:
+            self.podman("pull", "--tls-verify=false", self.name.removeprefix("http://"))
+
+    def measure_first_pull(self, report: Report, title: str) -> None:
+        def pull_and_run() -> None:
+            self.pull_on("podman")
+            self.run_podman("web")
+            self.pull_on("second")
+
+        os.sync()
+        ours = time_until(lambda: self.answers("client", (self.address, PUBLISHED)), lambda: self.image(
+            "add", "web", self.name, "--publish", f"{PUBLISHED}:80"))
+        theirs = time_until(self.answers_podman, pull_and_run)
+        self.store = "podman"
+        self.podman("rm", "--force", "web")
+        report.add(f"{title}: a new image is on two hosts and answers", ours, "s", peer=theirs)
+
+    def measure_image(self, report: Report, title: str, base: images.Image) -> None:
+        folders = self.pi1.state / "builds", self.flock.folder / "podman/root"
+        before = [self.measure_mib(folder) for folder in folders]
+        self.publish(f"{title}:1", base)
+        self.measure_first_pull(report, title)
+        self.measure_start(report)
+        for number in range(4):
+            self.publish(f"{title}{number}:1", base)
+            self.image("add", f"{title}{number}", self.name)
+            self.pull_on("podman")
+        ours, theirs = (self.measure_mib(folder) - was for folder, was in zip(folders, before))
+        report.add(f"{title}: card space for five images on one base", ours, "MiB",
+                   goal=1.1 * theirs, peer=theirs)
+
+        self.publish(f"{title}:2", base)
+        sent = [self.count_sent_mib()]
+        for update in (lambda: self.image("update", "web", self.name),
+                       lambda: self.pull_on("second", "podman")):
+            update()
+            sent.append(self.count_sent_mib())
+        report.add(f"{title}: from the registry for an update of the top layer, two hosts",
+                   sent[1] - sent[0], "MiB", goal=0.55 * (sent[2] - sent[1]), peer=sent[2] - sent[1])
+        self.shell("destroy", "web", "--yes")
+
+    def measure(self, report: Report) -> None:
+        self.start_podman_host()
+        small = images.nginx().changed(images.python())
+        try:
+            self.measure_image(report, "small", small)
+            if self.rounds > 1:
+                self.rounds = 1
+                self.measure_image(report, "large", small.changed(make_large_layer()))
+        finally:
+            self.podman("rm", "--force", "--time=0", "--all")
+
+
 def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--files", action="store_true")
+    parser.add_argument("--layers", action="store_true")
     parser.add_argument("--json")
     parser.add_argument("--build", required=True)
     options = parse_options(parser)
@@ -266,7 +352,7 @@ def main() -> int:
     flock.leases = flock.SLOW_TIMERS if SMOKE else ""
     report = Report("images", ROOT)
     Bench.rounds = 1 if options.quick else 5
-    bench = FilesBench if options.files else Bench
+    bench = FilesBench if options.files else LayersBench if options.layers else Bench
     try:
         bench.setUpClass()
         bench().measure(report)
