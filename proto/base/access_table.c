@@ -73,6 +73,8 @@ static const struct access_row rows[] = {
     {"image", .verb = "update", .right = RIGHT_ADMIN, .options = IMAGE_OPTIONS " --all",
      .usage = "APP [IMAGE]", .summary = "give it a newer image"},
     {"image", .verb = "set", .right = RIGHT_ADMIN, .options = IMAGE_OPTIONS},
+    {"image", .verb = "login", .right = RIGHT_ADMIN, .options = "--login"},
+    {"image", .verb = "logout", .right = RIGHT_ADMIN},
     {"rebuild", .right = RIGHT_ADMIN, .options = "--no-cache --no-wait"},
     {"releases", .right = RIGHT_VIEW, .scope = SCOPE_APP, .is_like_git = true,
      .usage = "APP", .summary = "list an app's releases"},

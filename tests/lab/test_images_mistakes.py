@@ -102,6 +102,19 @@ class Mistakes(ImageTest):
             "--user", "1000:1000")
         self.assertEqual(self.get("six"), "six")
 
+    def test_a_volume_is_not_on_an_overlay(self) -> None:
+        """As the entrypoint of Immich's PostgreSQL demands."""
+        check = Layer().link("/linked", "/srv").folder("/srv/db").file("/entrypoint.sh", """#!/bin/sh
+stat -f -c %T /data /linked/db | grep -i -e overlay -e unknown || exec "$@"
+""")
+        self.image("add", "picky", self.registry.push(
+            "picky:1", images.dropping("picky").changed(check)), "--volume", "/linked/db")
+        self.add("picky", "first")
+        both = Layer().file("data/put", "in the volume").file("etc/put", "beside it")
+        self.shell("files", "picky", "put", "/", input=both.archive.decode())
+        self.assertEqual(self.sh("picky", "cat /data/notes /data/put /etc/put"),
+                         "first\nin the volumebeside it")
+
     def test_a_rate_limit_and_a_pull_that_is_cut_off(self) -> None:
         newer = self.registry.push("notes:2", images.dropping("2"), port=FAULTY)
         self.addCleanup(setattr, self.registry, "fault", "")

@@ -24,7 +24,8 @@ struct registry_order {
     const char *verb; /* "describe", "check" or "newer-tag" */
     const char *image;
     const char *login; /* USER:PASSWORD, or NULL */
-    /* Without a .login, it has this workload's if that is for the same registry, or else the cluster's. May be NULL. */
+    /* Without a .login, it has this workload's if that is for the same registry, or else the
+     * cluster's. May be NULL. */
     const char *workload;
     const char *architectures[REGISTRY_ARCHITECTURES_MAX + 1];
     registry_answered *done; /* it is called once, unless the start fails */

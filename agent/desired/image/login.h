@@ -7,7 +7,9 @@
 
 #define LOGIN_APP "registry-logins"
 #define LOGIN_SECRET_PREFIX "registry-login-"
-#define LOGIN_REGISTRY_KEY "registry" /* beside IMAGE_LOGIN_KEY; as login_format_registry has it */
+#define LOGIN_REGISTRY_KEY                                                                         \
+    "registry" /* beside IMAGE_LOGIN_KEY; as login_format_registry has it                          \
+                */
 #define LOGIN_REGISTRY_MAX (sizeof "http://" + IMAGE_PART_MAX)
 
 /* Writes "ghcr.io" or "http://nas:5000", and returns @text. */

@@ -25,8 +25,8 @@
     "  receive FOLDER                   likewise, from the Pi at its standard output\n"            \
     "  send ROOT DETAILS LAYERS STEPS   is the other end of that\n"                                \
     "  build DOCKERFILE TARGET ARCHITECTURE\n"                                                     \
-    "                                   builds an image in $HOME; TARGET may be empty\n" \
-    "  bases ...                        only pulls what that needs, with the logins\n"           \
+    "                                   builds an image in $HOME; TARGET may be empty\n"           \
+    "  bases ...                        only pulls what that needs, with the logins\n"             \
     "  run --root DIR --details DIR --volumes LINES --hostname NAME --hosts LINES\n"               \
     "      --data DIR [--mounts LINES] [--devices LINES] [--pushed DIR]\n"                         \
     "      [--filter FILE] [--user USER] [--cwd DIR] [--files DIR]\n"                              \
@@ -312,7 +312,8 @@ int main(int argc, char **argv)
     if (strcmp(argv[1], "build") == 0 && argc == 5)
         return build(&(struct dockerfile_order){argv[2], argv[3], argv[4], NULL});
     if (strcmp(argv[1], "bases") == 0 && argc == 5 && getenv(IMAGE_LOGINS_VARIABLE) != NULL)
-        return build(&(struct dockerfile_order){argv[2], argv[3], argv[4], getenv(IMAGE_LOGINS_VARIABLE)});
+        return build(
+            &(struct dockerfile_order){argv[2], argv[3], argv[4], getenv(IMAGE_LOGINS_VARIABLE)});
     if (strcmp(argv[1], "send") == 0 && argc == 6)
         return hand_over(true, argv + 2);
     if (strcmp(argv[1], "receive") == 0 && argc == 3)

@@ -11,7 +11,7 @@
 #define IMAGE_VARIABLE_PREFIX "IMAGE_ENV_"
 
 #define IMAGE_LOGIN_VARIABLE "COVEY_IMAGE_LOGIN"     /* USER:PASSWORD for the registry */
-#define IMAGE_LOGINS_VARIABLE "COVEY_IMAGE_LOGINS" /* lines of "REGISTRY USER:PASSWORD" */
+#define IMAGE_LOGINS_VARIABLE "COVEY_IMAGE_LOGINS"   /* lines of "REGISTRY USER:PASSWORD" */
 #define IMAGE_ROOT_VARIABLE "COVEY_IMAGE_ROOT"       /* for a command that runs beside the image */
 #define IMAGE_MOUNTS_VARIABLE "COVEY_IMAGE_MOUNTS"   /* likewise, for container_mount_next */
 #define IMAGE_FILES_VARIABLE "COVEY_IMAGE_FILES"     /* likewise, the folder with its spec.files */

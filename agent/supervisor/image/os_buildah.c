@@ -58,8 +58,9 @@ static void add_word(struct command *command, const char *word)
 /* @words ends with NULL. */
 static struct command make_command(const struct buildah *b, const char *const *words)
 {
-    struct command command = {
-        {"buildah", "--root", b->store, "--runroot", RUN_ROOT, "--storage-driver=overlay", ANY_OWNER}, 0};
+    struct command command = {{"buildah", "--root", b->store, "--runroot", RUN_ROOT,
+                               "--storage-driver=overlay", ANY_OWNER},
+                              0};
 
     command.count = text_list_count(command.words);
     for (; *words != NULL; words++)
@@ -329,7 +330,8 @@ static int hide_volumes_and_triggers(struct buildah *b, const json_t *original,
     return rc;
 }
 
-/* With a platform, buildah's own policy would ask the registry for each build, and follow the tag. */
+/* With a platform, buildah's own policy would ask the registry for each build, and follow the tag.
+ */
 static int pull_if_missing(struct buildah *b, const char *name, const char *platform,
                            char id[STORE_ID_TEXT], struct err *err)
 {

@@ -22,7 +22,8 @@ struct buildah {
 /* Prepares this process, and the store in @home. Call buildah_close, after an error too. */
 int buildah_open(struct buildah *b, const char *home, struct err *err);
 
-/* Gives buildah the lines @logins, each "REGISTRY USER:PASSWORD". No RUN may follow in this sandbox. */
+/* Gives buildah the lines @logins, each "REGISTRY USER:PASSWORD". No RUN may follow in this
+ * sandbox. */
 int buildah_log_in(const char *logins, struct err *err);
 
 /* As dockerfile_input.find_image, for a struct buildah. It pulls what the store lacks. */

@@ -156,8 +156,8 @@ static int export_image(const char *store, const char *id, json_t *config, struc
     return rc;
 }
 
-static int build_text(struct dockerfile_input *input, const struct dockerfile_order *order, int context,
-                      int *status, struct err *err)
+static int build_text(struct dockerfile_input *input, const struct dockerfile_order *order,
+                      int context, int *status, struct err *err)
 {
     const char *variable = getenv("HOME"), *home = variable != NULL ? variable : "";
     struct dockerfile_plan plan = {0};

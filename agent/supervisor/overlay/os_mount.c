@@ -79,6 +79,18 @@ static int mount_layers(const char *build, int home, int stored, size_t layer, c
     return rc;
 }
 
+static int prepare_volumes(const struct overlay_spec *spec, int home, int upper, struct err *err)
+{
+    int overlay = os_layer_open(home, OVERLAY_MAIN);
+    int rc = os_volumes_fill(spec, err);
+
+    if (rc == ERR_NONE)
+        rc = os_volumes_bind(spec, overlay, upper, err);
+    if (overlay >= 0)
+        close(overlay);
+    return rc;
+}
+
 /* A layer and its work directory must be on one mount. So both are opened through the data root,
  * and not at the home, where a folder on a disk is a mount of its own. */
 int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *err)
@@ -86,7 +98,7 @@ int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *
     char folder[PATH_MAX], work[PATH_MAX];
     struct overlay_spec in_root = *spec;
     struct stat owner;
-    int home, stored;
+    int home, stored, upper;
     int rc = os_data_find_folder(spec->home, folder, err);
 
     in_root.home = folder;
@@ -101,6 +113,7 @@ int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *
         return explain("create a mount namespace", err);
     home = os_layer_open_place(spec);
     stored = os_layer_open_place(&in_root);
+    upper = os_layer_open(stored, overlay_layer_name(layer)); /* before the overlay covers it */
     if (home < 0 || stored < 0 || os_fstat(home, &owner) != 0)
         rc = err_errno(err, ERR_IO, errno, "open its data folder");
     else if (owner.st_uid != 0)
@@ -108,7 +121,9 @@ int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *
     if (rc == ERR_NONE)
         rc = mount_layers(spec->build, home, stored, layer, work, err);
     if (rc == ERR_NONE && overlay_is_of_image(spec))
-        rc = os_volumes_fill(spec, err);
+        rc = prepare_volumes(spec, home, upper, err);
+    if (upper >= 0)
+        close(upper);
     if (home >= 0)
         close(home);
     if (stored >= 0)

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -78,6 +79,68 @@ static int remove_whiteout(void *context, const struct tree_entry *entry, struct
 {
     (void)context;
     return os_layer_is_whiteout(&entry->stat) ? os_entry_remove(entry, err) : ERR_NONE;
+}
+
+static bool read_path(int fd, char path[PATH_MAX])
+{
+    char link[sizeof "/proc/self/fd/2147483647"];
+    ssize_t length;
+
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    length = readlink(link, path, PATH_MAX - 1);
+    path[length > 0 ? length : 0] = '\0';
+    return length > 0;
+}
+
+/* The image may reach @volume through symbolic links, which the layer lacks. */
+static int open_in_layer(int overlay, int volume, int layer)
+{
+    char top[PATH_MAX], path[PATH_MAX];
+
+    if (!read_path(overlay, top) || !read_path(volume, path) || !text_starts_with(path, top) ||
+        path[strlen(top)] != '/')
+        return -1;
+    return os_root_open_without_links(layer, path + strlen(top) + 1, O_RDONLY | O_DIRECTORY);
+}
+
+/* A volume that was filled just now may have whiteouts, which would show as files. */
+static int bind_volume(int stored, int volume, struct err *err)
+{
+    struct mount_attr attributes = {.attr_set = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV};
+    bool is_detached = fgetxattr(stored, LAYER_OPAQUE, NULL, 0) >= 0;
+    int rc =
+        is_detached ? ERR_NONE : os_folder_walk(stored, WALK_LENIENT, remove_whiteout, NULL, err);
+    int tree;
+
+    if (rc != ERR_NONE)
+        return rc;
+    tree = open_tree(stored, "", AT_EMPTY_PATH | OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (tree < 0 || mount_setattr(tree, "", AT_EMPTY_PATH, &attributes, sizeof attributes) != 0 ||
+        move_mount(tree, "", volume, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) != 0)
+        rc = err_errno(err, ERR_IO, errno, "mount it");
+    if (tree >= 0)
+        close(tree);
+    return rc;
+}
+
+int os_volumes_bind(const struct overlay_spec *spec, int overlay, int layer, struct err *err)
+{
+    const char *rest = spec->volumes;
+    char path[PATH_MAX];
+    int rc = ERR_NONE;
+
+    while (rc == ERR_NONE && text_next_line(&rest, path, sizeof path)) {
+        int volume = os_root_open(overlay, path, O_RDONLY | O_DIRECTORY);
+        int stored = volume >= 0 ? open_in_layer(overlay, volume, layer) : -1;
+
+        if (stored >= 0 && is_filled(stored) && bind_volume(stored, volume, err) != ERR_NONE)
+            rc = err_wrap(err, "the volume %.100s", path);
+        if (stored >= 0)
+            close(stored);
+        if (volume >= 0)
+            close(volume);
+    }
+    return rc;
 }
 
 /* An opaque directory would list whiteouts as files. Copies have neither of them, which is why the

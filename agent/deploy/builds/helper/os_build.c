@@ -153,8 +153,8 @@ static int run_command(struct job *job, const struct job_command *command, struc
                    status == NOT_FOUND_STATUS ? " (is its package in build.packages?)" : "");
 }
 
-static int run_with_secrets(struct job *job, const char *const *argv, const char *folder, const char *variable,
-                            struct err *err)
+static int run_with_secrets(struct job *job, const char *const *argv, const char *folder,
+                            const char *variable, struct err *err)
 {
     char *env[JOB_ENV_MAX + 2] = {NULL};
     const struct job_command command = {
@@ -176,7 +176,8 @@ static int run_with_secrets(struct job *job, const char *const *argv, const char
     return rc;
 }
 
-int job_run_build(struct job *job, const char *const *argv, const char *folder, const char *variable, struct err *err)
+int job_run_build(struct job *job, const char *const *argv, const char *folder,
+                  const char *variable, struct err *err)
 {
     char mark[PATH_MAX];
     int rc = os_path_format(mark, err, "%s.in-use", job->cache);

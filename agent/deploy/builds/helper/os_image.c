@@ -157,7 +157,8 @@ int job_pull(struct job *job, uint64_t *bytes, struct err *err)
 
     snprintf(name, sizeof name, MAKING "%s", order->id);
     if (order->values[0] != NULL || order->logins != NULL)
-        text_put(&login, IMAGE_LOGIN_VARIABLE "=%s", order->values[0] != NULL ? order->values[0] : order->logins);
+        text_put(&login, IMAGE_LOGIN_VARIABLE "=%s",
+                 order->values[0] != NULL ? order->values[0] : order->logins);
     env[0] = login.data;
     job_report("progress", "downloading");
     build_log_note(&job->log, "pulling %s", order->image);
@@ -231,8 +232,9 @@ int job_receive_image(struct job *job, uint64_t *bytes, struct err *err)
 static int pull_bases(struct job *job, struct err *err)
 {
     const struct job_order *order = job->order;
-    const char *const argv[] = {order->program, "bases", order->dockerfile,
-                                order->target != NULL ? order->target : "", order->architecture, NULL};
+    const char *const argv[] = {order->program,      "bases",
+                                order->dockerfile,   order->target != NULL ? order->target : "",
+                                order->architecture, NULL};
     struct text logins = {0};
     int rc;
 

@@ -62,7 +62,7 @@ struct job_order {
     /* The cluster's, from standard input, as agent-image takes them; or NULL. */
     const char *logins;
     bool has_logins;
-    bool asks_peers;                 /* it has JOB_PEER */
+    bool asks_peers; /* it has JOB_PEER */
 };
 
 static inline bool job_makes_image(const struct job_order *order)
@@ -141,6 +141,7 @@ int job_copy_sources(struct job *job, const char *folder, struct err *err);
 
 /* Runs @argv in @folder as the command of a build: with the cache, the order's variables, and the
  * further one @variable, which may be NULL. */
-int job_run_build(struct job *job, const char *const *argv, const char *folder, const char *variable, struct err *err);
+int job_run_build(struct job *job, const char *const *argv, const char *folder,
+                  const char *variable, struct err *err);
 
 #endif

@@ -77,8 +77,9 @@ static int seal_for_cluster(const struct context *context, const struct registry
     int rc;
 
     if (!cluster_knows(context, SCHEMA_0_8))
-        return err_set(err, ERR_VERSION,
-                       "a Pi still runs Covey 0.7, which would not use this login. Upgrade it first");
+        return err_set(
+            err, ERR_VERSION,
+            "a Pi still runs Covey 0.7, which would not use this login. Upgrade it first");
     rc = image_read_login(context, &login, err);
     if (rc != ERR_NONE)
         return rc;

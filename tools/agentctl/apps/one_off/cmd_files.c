@@ -116,7 +116,8 @@ static int open_image_view(struct view *view, struct app_transfer *transfer, boo
         transfer->volumes = getenv(IMAGE_VOLUMES_VARIABLE);
         return view_resolve(view, transfer->name + strlen("~"), inside, err);
     }
-    if (sources.mounts != NULL && view_add_mounts(view, &sources, err) != ERR_NONE)
+    if (view_add_volumes(view, err) != ERR_NONE ||
+        (sources.mounts != NULL && view_add_mounts(view, &sources, err) != ERR_NONE))
         return err->code;
     return view_resolve(view, transfer->name, inside, err);
 }

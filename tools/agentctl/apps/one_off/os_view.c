@@ -1,5 +1,7 @@
 #include "tools/agentctl/apps/one_off/os_view.h"
 
+#include <errno.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -131,6 +133,32 @@ static int find_source(const struct view *view, const struct view_sources *sourc
         break;
     }
     return ERR_NONE;
+}
+
+int view_add_volumes(struct view *view, struct err *err)
+{
+    FILE *table = setmntent("/proc/self/mounts", "re");
+    const struct mntent *entry;
+    int rc = table != NULL ? ERR_NONE : err_errno(err, ERR_IO, errno, "list its mounts");
+
+    while (rc == ERR_NONE && (entry = getmntent(table)) != NULL) {
+        const char *inside = view_find_rest(entry->mnt_dir, view->root);
+        struct view_mount *added = &view->mounts[view->count];
+
+        if (inside == NULL || inside[0] == '\0' || view_find_mount_point(view, inside) != NULL)
+            continue;
+        if (view->count == (size_t)VIEW_MOUNTS_MAX) {
+            rc = err_set(err, ERR_LIMIT, "it has more than %d mounts", VIEW_MOUNTS_MAX);
+            break;
+        }
+        added->type = CONTAINER_MOUNT_IMAGE;
+        snprintf(added->inside, sizeof added->inside, "%s", inside);
+        snprintf(added->source, sizeof added->source, "%s", entry->mnt_dir);
+        view->count++;
+    }
+    if (table != NULL)
+        endmntent(table);
+    return rc;
 }
 
 int view_add_mounts(struct view *view, const struct view_sources *sources, struct err *err)

@@ -8,7 +8,8 @@
 #include "agent/desired/image/container.h"
 #include "proto/base/err.h"
 
-#define VIEW_MOUNTS_MAX (2 * CONTAINER_MOUNTS_MAX) /* its settings add folders and grants */
+#define VIEW_MOUNTS_MAX                                                                            \
+    (3 * CONTAINER_MOUNTS_MAX) /* with folders, grants and the image's volumes */
 
 struct view_mount {
     enum container_mount_type type;
@@ -28,6 +29,9 @@ struct view_sources {
     const char *files;     /* the folder with its spec.files, or NULL */
     bool includes_missing; /* also the mounts whose source only a start would make */
 };
+
+/* Adds the volumes that are mounted below .root for this process too. Errors: ERR_LIMIT, ERR_IO. */
+int view_add_volumes(struct view *view, struct err *err);
 
 /* Errors: as view_resolve. */
 int view_add_mounts(struct view *view, const struct view_sources *sources, struct err *err);
