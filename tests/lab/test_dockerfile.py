@@ -5,6 +5,7 @@ import base64
 import hashlib
 import http.server
 import json
+import os
 import ssl
 import threading
 
@@ -166,6 +167,19 @@ COPY --chown=7 a /srv/root/
         self.assertEqual([self.describe(path) for path in ("data", "srv/root", "srv/git", "tmp",
                                                            "srv/root/a")],
                          ["1000:0 755", "0:0 755", "1000:1000 755", "0:0 1777", "7:7 644"])
+
+    def test_pruning_leaves_the_layers_that_are_in_use_or_were_needed_lately(self):
+        self.make("FROM scratch\nCOPY Dockerfile /\n")
+        prune = (flock.programs / "agent-build", "prune", "--state", self.state, "--keep", self.name)
+        self.assertEqual(run(*prune).stdout, "ready\n")
+        shared = self.state / "builds/shared"
+        used = (self.state / "builds/images" / self.name / "layers").read_text().strip()
+        for name in used, "old", "recent", ".layer-half":
+            (shared / name / "etc").mkdir(parents=True)
+        for name in used, "old":
+            os.utime(shared / name, (0, 0))
+        self.assertEqual(run(*prune).stdout, "ready\n")
+        self.assertEqual({path.name for path in shared.iterdir()}, {used, "recent"})
 
     def test_a_private_base_is_pulled_once_and_no_run_has_its_login(self):
         layer = Layer()

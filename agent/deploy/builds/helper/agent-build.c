@@ -30,7 +30,6 @@
 #include "agent/deploy/builds/helper/os_job.h"
 #include "agent/deploy/builds/helper/os_recent_images.h"
 #include "agent/deploy/builds/helper/os_results.h"
-#include "agent/deploy/builds/helper/os_unused_layers.h"
 #include "agent/desired/image/word_size.h"
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/process/os_users.h"
@@ -432,8 +431,6 @@ static int prune(const struct arguments *arguments, struct err *err)
                            recent.size > 0 ? recent.data : "", arguments->max_bytes, err);
     if (rc == ERR_NONE)
         rc = results_prune_layers(state_dir, arguments->images, err);
-    if (rc == ERR_NONE)
-        rc = unused_layers_remove(state_dir, err);
     text_free(&recent);
     return rc;
 }

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/deploy/builds/helper/os_unused_layers.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -242,6 +243,8 @@ static int remove_oldest(const char *state_dir, const char *keep, const char *re
     for (size_t i = 0; i < count && rc == ERR_NONE; i++)
         if (candidates[i].is_image && !is_listed(recent, candidates[i].id))
             rc = results_remove(state_dir, candidates[i].id, err);
+    if (rc == ERR_NONE)
+        rc = unused_layers_remove(state_dir, err);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
         bool too_many = count - i > RESULTS_COUNT_MAX;
 
@@ -253,6 +256,8 @@ static int remove_oldest(const char *state_dir, const char *keep, const char *re
         if (candidates[i].is_image && has_room(state_dir))
             continue;
         rc = results_remove(state_dir, candidates[i].id, err);
+        if (rc == ERR_NONE && candidates[i].is_image) /* only that makes room */
+            rc = unused_layers_remove(state_dir, err);
         pruning.bytes -= candidates[i].is_image ? 0 : candidates[i].bytes;
     }
     text_free(&pruning.candidates);

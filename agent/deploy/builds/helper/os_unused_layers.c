@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/deploy/builds/helper/os_results.h"
 #include "agent/supervisor/image/interface.h"
@@ -77,6 +78,8 @@ int unused_layers_remove(const char *state_dir, struct err *err)
         return rc;
     if (!results_path(state_dir, RESULTS_SHARED, NULL, sweep.folder))
         return err_set(err, ERR_LIMIT, "state_dir is too long");
+    if (access(sweep.folder, F_OK) != 0) /* this Pi has never had an image */
+        return ERR_NONE;
     sweep.keeps_recent = usable >= size / AMPLE_PART || usable >= IMAGE_BYTES_MAX;
     results_list(state_dir, list_used, &sweep);
     rc = sweep.used.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
