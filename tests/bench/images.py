@@ -297,8 +297,9 @@ class LayersBench(Bench):
             self.pull_on("second")
 
         os.sync()
-        ours = time_until(lambda: self.answers("client", (self.address, PUBLISHED)), lambda: self.image(
-            "add", "web", self.name, "--publish", f"{PUBLISHED}:80"))
+        ours = time_until(lambda: self.answers("client", (self.address, PUBLISHED)),
+                          lambda: self.image("add", "web", self.name, "--publish",
+                                             f"{PUBLISHED}:80"))
         theirs = time_until(self.answers_podman, pull_and_run)
         self.store = "podman"
         self.podman("rm", "--force", "web")
@@ -314,7 +315,8 @@ class LayersBench(Bench):
             self.publish(f"{title}{number}:1", base)
             self.image("add", f"{title}{number}", self.name)
             self.pull_on("podman")
-        ours, theirs = (self.measure_mib(folder) - was for folder, was in zip(folders, before))
+        ours, theirs = (self.measure_mib(folder) - was
+                        for folder, was in zip(folders, before, strict=True))
         report.add(f"{title}: card space for five images on one base", ours, "MiB",
                    goal=1.1 * theirs, peer=theirs)
 
@@ -325,7 +327,8 @@ class LayersBench(Bench):
             update()
             sent.append(self.count_sent_mib())
         report.add(f"{title}: from the registry for an update of the top layer, two hosts",
-                   sent[1] - sent[0], "MiB", goal=0.55 * (sent[2] - sent[1]), peer=sent[2] - sent[1])
+                   sent[1] - sent[0], "MiB", goal=0.55 * (sent[2] - sent[1]),
+                   peer=sent[2] - sent[1])
         self.shell("destroy", "web", "--yes")
 
     def measure(self, report: Report) -> None:

@@ -27,7 +27,8 @@ def list_base_files(layer, settings):
         "rootfs": {"type": "layers", "diff_ids": [compute_digest(layer.archive)]},
         "config": settings}).encode()
     blobs = [{"mediaType": OCI + kind, "digest": compute_digest(data), "size": len(data)}
-             for kind, data in (("config.v1+json", config), ("layer.v1.tar+gzip", layer.compressed))]
+             for kind, data in (("config.v1+json", config),
+                                ("layer.v1.tar+gzip", layer.compressed))]
     manifest = json.dumps({"schemaVersion": 2, "config": blobs[0], "layers": blobs[1:]})
     return {"/v2/": b"{}", "/v2/base/manifests/1": manifest.encode(),
             f"/v2/base/blobs/{blobs[0]['digest']}": config,
@@ -170,7 +171,8 @@ COPY --chown=7 a /srv/root/
 
     def test_pruning_leaves_the_layers_that_are_in_use_or_were_needed_lately(self):
         self.make("FROM scratch\nCOPY Dockerfile /\n")
-        prune = (flock.programs / "agent-build", "prune", "--state", self.state, "--keep", self.name)
+        prune = (flock.programs / "agent-build", "prune", "--state", self.state,
+                 "--keep", self.name)
         self.assertEqual(run(*prune).stdout, "ready\n")
         shared = self.state / "builds/shared"
         used = (self.state / "builds/images" / self.name / "layers").read_text().strip()

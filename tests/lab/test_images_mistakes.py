@@ -104,7 +104,8 @@ class Mistakes(ImageTest):
 
     def test_a_volume_is_not_on_an_overlay(self) -> None:
         """As the entrypoint of Immich's PostgreSQL demands."""
-        check = Layer().link("/linked", "/srv").folder("/srv/db").file("/entrypoint.sh", """#!/bin/sh
+        check = Layer().link("/linked", "/srv").folder("/srv/db")
+        check.file("/entrypoint.sh", """#!/bin/sh
 stat -f -c %T /data /linked/db | grep -i -e overlay -e unknown || exec "$@"
 """)
         self.image("add", "picky", self.registry.push(

@@ -66,10 +66,12 @@ class Sharing(ImageTest):
 
     def test_1_a_layer_is_downloaded_once_and_stored_once(self) -> None:
         for app in "one", "two":
-            self.image("add", app, self.registry.push(f"{app}:1", images.dropping(app), port=FAULTY))
+            self.image("add", app,
+                       self.registry.push(f"{app}:1", images.dropping(app), port=FAULTY))
         repaired = images.dropping("one").changed(Layer().file("/2", ""), Layer().file("/3", ""))
         broken = repaired.changed(Layer().file("../4", ""))
-        self.image("update", "one", self.registry.push("one:2", broken, port=FAULTY), succeeds=False)
+        self.image("update", "one", self.registry.push("one:2", broken, port=FAULTY),
+                   succeeds=False)
         self.image("update", "one", self.registry.push("one:3", repaired, port=FAULTY))
         self.assertEqual([self.count_downloads(layer) for layer in repaired.layers], [1] * 4)
         for pi in self.flock.pis:
@@ -77,7 +79,8 @@ class Sharing(ImageTest):
             self.assertTrue((one / "bin/busybox").samefile(two / "bin/busybox"))
 
     def test_2_both_pis_have_the_files_that_docker_would(self) -> None:
-        self.image("add", "odd", self.registry.push("odd:1", images.dropping("odd").changed(LOWER, ODD)))
+        self.image("add", "odd",
+                   self.registry.push("odd:1", images.dropping("odd").changed(LOWER, ODD)))
         for pi in self.flock.pis:
             folder = self.find_root(pi, "app/index.html", "odd") / "srv"
             self.assertEqual(describe(folder), {

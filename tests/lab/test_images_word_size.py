@@ -10,7 +10,8 @@ from debian_images import Image, Layer
 from image_lab import ARCHITECTURE, ImageTest
 
 # Programs without a C library, so that either system can compile both. Each exits with its size.
-SOURCES = {32: "mov $1, %eax; mov $32, %ebx; int $0x80", 64: "mov $60, %eax; mov $64, %edi; syscall"}
+SOURCES = {32: "mov $1, %eax; mov $32, %ebx; int $0x80",
+           64: "mov $60, %eax; mov $64, %edi; syscall"}
 ARCHITECTURES = {32: "i386", 64: "amd64"}
 DOCKERFILE = """FROM scratch
 ADD base.tar /

@@ -342,8 +342,10 @@ void peer_images_check(struct peer_images *images)
 
 void peer_images_close(struct peer_images *images)
 {
-    while (images->searches != NULL)
-        end_search(images->searches);
+    for (struct image_search *search = images->searches, *next; search != NULL; search = next) {
+        next = search->next;
+        end_search(search);
+    }
     while (images->processes != NULL) {
         struct image_process *process = images->processes;
 
