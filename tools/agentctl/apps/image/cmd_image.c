@@ -78,7 +78,7 @@ static const struct command_option image_options[] = {
 const struct command image_command = {
     .name = "image",
     .arguments = "[list | add APP IMAGE | update APP [IMAGE] | set APP | reset APP | show APP | "
-                 "check | schedule [WHEN]] [-- ARGUMENTS]",
+                 "check | schedule [WHEN] | login REGISTRY | logout REGISTRY] [-- ARGUMENTS]",
     .summary = "run a container image as an app",
     .help = "add pins the image's digest in a commit, and every Pi gets it. Its ports, volumes,\n"
             "variables and health check come from the image. What it writes is kept and copied\n"
