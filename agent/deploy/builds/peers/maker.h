@@ -7,7 +7,7 @@
 #include <stdbool.h>
 
 /* For so long, a Pi waits for one that has the earlier steps of a build, and has not yet begun. */
-#define MAKER_PATIENCE_MS 5000
+#define MAKER_PATIENCE_MS 20000
 
 enum maker_state { MAKER_IDLE, MAKER_ASKING, MAKER_WORKING, MAKER_HAS_IMAGE };
 
