@@ -15,6 +15,7 @@ from browser import CONTRAST, Browser, Page
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lab"))
 import flock  # noqa: E402
 from link_lab import MIGRATES  # noqa: E402
+from page_lab import PageTest  # noqa: E402
 from points_lab import PointsTest  # noqa: E402
 
 PRINTED = "<i>only-for-the-owner"
@@ -29,7 +30,7 @@ def complaints(page):
     return [text for text in page.complaints() if "Cross-Origin-Opener-Policy" not in text]
 
 
-class AppView(PointsTest):
+class AppView(PointsTest, PageTest):
     @classmethod
     def prepare(cls):
         cls.browser = Browser(["nsenter", f"--net=/run/netns/{cls.flock.prefix}-client"])
@@ -112,8 +113,7 @@ class AppView(PointsTest):
         self.await_text(page, "failure", f"{node} does not respond")
         self.assertRegex(self.fetch(self.url("data", survivor)),
                          rf"data-shop.0-{node}.*</svg>waiting")
-        key = self.shell("page", pi=survivor.name).stdout.strip().partition("?")[2]
-        log = self.fetch(self.url(f"log?name=shop-nightly&follow=1&{key}", survivor))
+        log = self.sign_in("phone", pi=survivor.name).ask("/log?name=shop-nightly&follow=1").body
         self.assertIn(f"{node} is off", log)
         self.run_command(page, "failure", "restore shop")
         self.assertEqual(self.inside("shop", "cat ~/note"), "a")
