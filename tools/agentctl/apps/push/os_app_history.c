@@ -22,6 +22,8 @@ static int check_way(const struct git_repo *repo, const char *head, const char *
     generated_path(app, path);
     files = json_pack("{s:n}", path);
     rc = import_read_files(repo, head, IMPORT_TOP, files, err);
+    if (rc == ERR_NONE && !json_is_string(json_object_get(files, path)))
+        rc = err_set(err, ERR_NOTFOUND, "there is no app %s to clone. See agentctl apps", app);
     if (rc == ERR_NONE && way_of_manifest(member_string(files, path)) != WAY_BY_COMPOSE)
         rc = err_set(err, ERR_NOTFOUND,
                      "only an app with a Compose file can be cloned. The deployed files of another "
