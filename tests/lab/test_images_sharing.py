@@ -2,6 +2,7 @@
 their images. The cases build on each other."""
 
 import os
+import shutil
 import struct
 import tarfile
 from pathlib import Path
@@ -130,6 +131,18 @@ class Sharing(ImageTest):
             self.assertEqual(*(describe(pi.state / "builds/results" / name) for pi in (new, old)))
         self.assertIn("so it takes them all",
                       new.ctl("builds", "site", "--node", new.name).stdout)
+
+    def test_5_a_pi_that_wants_signed_commits_takes_no_image_from_a_peer(self) -> None:
+        pi = self.flock.other(self.home("site"))
+        root = self.find_root(pi, "www/index.html", "second")
+        built = (root / "www/built").read_text()
+        pi.kill()
+        Path(f"{pi.repository}.signers").touch()
+        shutil.rmtree(root)
+        shutil.rmtree(pi.state / "builds/layers/site", ignore_errors=True)
+        pi.start()
+        eventually((root / "www/built").exists, pi.headline, 4 * flock.WAIT_S)
+        self.assertNotEqual((root / "www/built").read_text(), built)
 
 
 if __name__ == "__main__":

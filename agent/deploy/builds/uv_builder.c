@@ -128,7 +128,9 @@ static void start_job(void *context, struct queued_job *job)
     if (item->is_image) {
         args[count++] = "--program";
         args[count++] = builder->image_program;
-        peer = builder->ask_peers(builder->peers_context, item);
+        /* Nothing proves what a peer sends, and such a Pi runs no code on a peer's word. */
+        if (!git_is_strict(builder->repo))
+            peer = builder->ask_peers(builder->peers_context, item);
     }
     logins = open_logins(builder, item);
     if (logins != NULL) {
