@@ -3,6 +3,7 @@
 import os
 import re
 import tarfile
+from unittest import mock
 
 import card_lab
 import flock
@@ -90,6 +91,12 @@ class Mistakes(ImageTest):
         self.assertEqual(self.get("shop"), "shop")
         self.assertNotIn(LOGIN[1], self.in_cluster("log", "-p", "--", "apps/registry-logins") +
                          self.sh("shop-worker", "cat /seen; env"))
+        files = {"compose.yaml": f'services:\n  web: {{image: "{private}", ports: ["80:80"]}}\n'}
+        with mock.patch.dict(os.environ, FORCED="push-only guest"):
+            self.assertIn("source.logins=true", self.push("guest", files, succeeds=False))
+        self.shell("settings", "guest", "set", "source.logins=true")
+        with mock.patch.dict(os.environ, FORCED="push-only guest"):
+            self.push("guest", {"README": ""})
         self.image("logout", registry)
         self.refused("if it is private", "show", private)
 

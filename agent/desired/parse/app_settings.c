@@ -192,7 +192,8 @@ static void check_recipe_section(const struct object *object, const char *sectio
             object_uses(object, "a setting for a Compose file or a Dockerfile", SCHEMA_0_7);
     for (size_t i = 0; strcmp(section, "source") == 0 && recipe_keys_of_0_8[i] != NULL; i++)
         if (tree_get(entries, recipe_keys_of_0_8[i]) != NULL)
-            object_uses(object, "source.without, source.data or source.leaveData", SCHEMA_0_8);
+            object_uses(object, "source.without, source.data, source.leaveData or source.logins",
+                        SCHEMA_0_8);
     for (const struct tree_node *entry = entries->first; entry != NULL; entry = entry->next)
         if (recipe_keys_check_name(section, entry->key, &why) != ERR_NONE ||
             recipe_keys_check_value(section, entry->key, entry, &why) != ERR_NONE)

@@ -10,7 +10,7 @@
 #define FOLDER_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
 
 #define CONTAINER_KEYS "way", "composeFile", "dockerfile", "profiles", "skip", "web"
-#define KEYS_OF_0_8 "without", "data", "leaveData"
+#define KEYS_OF_0_8 "without", "data", "leaveData", "logins"
 
 const char *const recipe_sections[] = {"processes", "source", NULL};
 
@@ -63,7 +63,7 @@ static const char *check_source(const char *name, const char *text)
         return text_list_has(ways, text) ? NULL : "compose, dockerfile or language";
     if (strcmp(name, "dockerfile") == 0)
         return is_folder(text) ? NULL : "a file of the app, such as docker/Dockerfile";
-    if (strcmp(name, "proxy") == 0)
+    if (strcmp(name, "proxy") == 0 || strcmp(name, "logins") == 0)
         return strcmp(text, "true") == 0 ? NULL : "true";
     if (strcmp(name, "submodules") == 0)
         return strcmp(text, "skip") == 0 ? NULL : "skip";

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/desired/image/login.h"
 #include "agent/desired/image/word_size.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/settings/settings.h"
@@ -30,6 +31,7 @@ struct lookup { /* what compose_input's functions use */
     json_t *release, *asked;           /* for read_history */
     char unreadable[DESIRED_PATH_MAX]; /* one of them that is not text, or "" */
     struct pins pins;
+    bool has_base;           /* a Dockerfile begins with an image */
     struct desired *desired; /* of the head; it is loaded when it is needed */
     char refusal[NODE_NAME_MAX + 128];
 };
@@ -96,7 +98,10 @@ static int describe(void *context, const struct image_name *name, const json_t *
 
 static void note_base(void *context, const struct image_name *name)
 {
-    pins_note_base(&((struct lookup *)context)->pins, name);
+    struct lookup *lookup = context;
+
+    lookup->has_base = true;
+    pins_note_base(&lookup->pins, name);
 }
 
 static unsigned choose_word_size(void *context)
@@ -438,6 +443,30 @@ static unsigned list_word_sizes(const struct container_push *push, const struct 
     return chosen;
 }
 
+static bool may_have_logins(const struct desired *desired)
+{
+    for (size_t i = 0; desired != NULL && i < desired->secret_count; i++)
+        if (strcmp(desired->secrets[i].app, LOGIN_APP) == 0)
+            return true;
+    return desired == NULL;
+}
+
+/* The cluster's logins would give a limited key every private image of the owner. Any base image
+ * counts, because its ONBUILD can name another. */
+static int check_logins(struct lookup *lookup, const struct compose_input *input, struct err *err)
+{
+    bool needs_registry = lookup->has_base || lookup->pins.has_asked;
+    bool is_allowed = strcmp(tree_text(input->source, "logins"), "true") == 0;
+
+    if (!input->is_limited || !needs_registry || lookup->push->import->is_rollback || is_allowed ||
+        !may_have_logins(load_desired(lookup)))
+        return ERR_NONE;
+    return err_set(err, ERR_DENIED,
+                   "with a new image or a Dockerfile, this key could read the cluster's private "
+                   "images. To allow that, the owner runs: settings %s set source.logins=true",
+                   input->app);
+}
+
 static int plan_container(struct container_push *push, struct compose_input *input,
                           struct lookup *lookup, struct import_changes *changes, struct err *err)
 {
@@ -457,6 +486,8 @@ static int plan_container(struct container_push *push, struct compose_input *inp
         rc = push->way == WAY_BY_COMPOSE
                  ? plan_compose(push, input, &output, env_file, changes, err)
                  : compose_plan_dockerfile(input, &output, err);
+    if (rc == ERR_NONE)
+        rc = check_logins(lookup, input, err);
     print_notes(import, &output, rc, &changes->notes);
     if (lookup->unreadable[0] != '\0' && (is_push(import) || rc != ERR_NONE))
         rc = err_set(err, ERR_INVALID, "%.200s is not text, or is above 1 MiB. Save it as UTF-8",

@@ -76,6 +76,7 @@ int pins_describe(struct pins *pins, const struct image_name *name, const json_t
     if (pin == NULL) {
         rc = ask_registry(pins, name, &pin, err);
         print_if_newer(pins, key, pin);
+        pins->has_asked = true;
     }
     if (rc == ERR_NONE && json_object_set_new(pins->used, key, pin) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));

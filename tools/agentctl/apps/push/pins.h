@@ -11,6 +11,7 @@ struct pins { /* starts as {0} */
     const struct import *import;
     const char *node; /* the only Pi that runs the app, or NULL */
     json_t *before, *used;
+    bool has_asked;      /* a registry about a name that was not pinned */
     unsigned word_sizes; /* that the app may have with the images so far; the caller sets it */
 };
 
