@@ -99,6 +99,10 @@ class WithoutGit(StoreTest):
         self.assertIn("would be accepted", self.says("compose up wiki --dry-run", good))
         self.assertEqual(self.in_cluster("rev-parse", "main"), head)
 
+    def test_2_a_command_for_one_image_does_not_replace_the_file(self) -> None:
+        for line in ("image update wiki :2", "image set wiki --port 81"):
+            self.assertIn("comes from a Compose file", self.says(line, status=6))
+
     def test_2_a_setting_answers_it(self) -> None:
         text = (self.compose("one") + "    cap_add: [SYS_TIME]\n").encode()
         self.assertIn("source.without=SYS_TIME", self.says("compose up wiki", text, status=1))

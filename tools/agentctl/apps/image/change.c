@@ -1,5 +1,6 @@
 /* agentctl image add, update and set: each is one commit. An image takes the place of a pushed
  * app's source, so releases and rollbacks treat it as code, and keep the settings. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -221,8 +222,8 @@ static int check_app(struct request *r, struct err *err)
     if (way_of_manifest(read_manifest(r->before, r->app)) != WAY_BY_LANGUAGE)
         return err_set(
             err, ERR_CONFLICT,
-            "%s is a pushed app, so change its Compose file or Dockerfile, and push. For "
-            "what its tags stand for now, run: %s %s%s",
+            "%s comes from a Compose file or a Dockerfile, so change that file, or the variable "
+            "that has its tag. For what its tags stand for now, run: %s %s%s",
             r->app, w != NULL && w->container != NULL ? "image update" : "rebuild", r->app,
             w != NULL && w->container != NULL ? "" : " --no-cache");
     if (w != NULL && w->image != NULL)
@@ -237,7 +238,11 @@ static int check_app(struct request *r, struct err *err)
 static int choose_name(struct request *r, const char *image, struct err *err)
 {
     char present[IMAGE_NAME_MAX], retagged[2 * IMAGE_NAME_MAX];
+    bool is_version = image != NULL && isdigit((unsigned char)image[image[0] == 'v']) &&
+                      strpbrk(image, "/:") == NULL;
 
+    if (is_version && r->verb == IMAGE_UPDATE)
+        return err_set(err, ERR_USAGE, "a tag begins with a colon: write :%.100s", image);
     if (image != NULL && (image[0] != ':' || r->verb == IMAGE_ADD))
         return image_name_parse(image, &r->name, err);
     r->name = r->release.name;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/settings/settings.h"
+#include "tools/agentctl/generate/compose/way.h"
 #include "tools/agentctl/generate/yaml_json.h"
 
 #define HEAD "apiVersion: covey.dev/v1\nkind: "
@@ -176,7 +177,9 @@ bool image_release_read(const char *manifest, const char *app, struct image_rele
 {
     const struct tree_document *documents = NULL;
     struct arena arena = {0};
+    /* The web service of a Compose file has an image too, but keeps its data elsewhere. */
     bool is_read =
+        way_of_manifest(manifest) == WAY_BY_LANGUAGE &&
         generated_state(manifest, strlen(manifest)) == GENERATED_INTACT &&
         tree_parse(&arena, app, manifest, strlen(manifest), &documents, NULL) == ERR_NONE &&
         read_spec(tree_get(settings_find_target(documents, "workloads", app), "spec"), release);
