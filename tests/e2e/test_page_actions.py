@@ -194,6 +194,14 @@ class PageActions(PhoneTest):
 
     def test_7_removing_and_signing_out(self):
         self.act("Remove the app", asks="Remove shop?")
+        self.page.open(f"{ORIGIN}/data")
+        self.await_text("The files of a workload that was removed")
+        line = self.page.evaluate(
+            "document.querySelector('[value^=\"data remove shop.0 \"]').value")
+        self.page.evaluate(f"document.querySelector('[value={json.dumps(line)}]').click()")
+        self.assertIn(f"Delete {line.split()[-1]} of shop.0?", self.finish("idle"))
+        self.press("Delete these files")
+        self.assertIn("of shop.0 was deleted", self.finish())
         self.page.open(f"{ORIGIN}/devices")
         self.look("devices")
         self.press("Sign out")

@@ -92,11 +92,14 @@ void action_fill(const char *pattern, const json_t *form, char *text, size_t siz
 
 /* ---- commands that the status names ---- */
 
-static bool fits_pattern(const struct words *pattern, const struct words *line)
+/* @consent may be NULL. */
+static bool fits_pattern(const struct words *pattern, const char *consent, const struct words *line)
 {
-    if (pattern->count != line->count)
+    bool has_consent = consent != NULL && strcmp(line->list[line->count - 1], consent) == 0;
+
+    if (pattern->count + has_consent != line->count)
         return false;
-    for (size_t i = 0; i < line->count; i++)
+    for (size_t i = 0; i < pattern->count; i++)
         if (is_one_field(pattern->list[i]) ? line->list[i][0] == '-'
                                            : strcmp(pattern->list[i], line->list[i]) != 0)
             return false;
@@ -113,9 +116,9 @@ const struct action *action_match(const char *line, json_t *form)
         const struct action *action = action_at(i);
 
         if (action->input != NULL || !split_words(action->words, &pattern) ||
-            !fits_pattern(&pattern, &words))
+            !fits_pattern(&pattern, action->consent, &words))
             continue;
-        for (size_t k = 0; form != NULL && k < words.count; k++) {
+        for (size_t k = 0; form != NULL && k < pattern.count; k++) {
             if (!is_one_field(pattern.list[k]))
                 continue;
             (void)read_name(pattern.list[k], name);
@@ -155,6 +158,43 @@ bool action_is_offered(const struct access_key *rights, const char *line)
         return false;
     return rights->app[0] == '\0' ||
            names_app(words.list[row->verb != NULL ? 2 : 1], rights->app, row->scope);
+}
+
+/* ---- overrides ---- */
+
+static const char *const overrides[] = {"--yes", "--force", NULL};
+
+static const char *name_field(const char *option)
+{
+    return option + strlen("--");
+}
+
+/* An output may also suggest another command with @option. */
+static bool asks_for(const char *output, const char *option, const struct words *words)
+{
+    static const char *const leads[] = {"add", "Add", "command with", NULL};
+    char phrase[ACTION_LINE_MAX];
+
+    for (const char *const *lead = leads; *lead != NULL; lead++) {
+        snprintf(phrase, sizeof phrase, "%s %s", *lead, option);
+        if (strstr(output, phrase) != NULL)
+            return true;
+    }
+    /* A restore to a time repeats its whole command. */
+    return text_list_has(words->list, "--at") && strstr(output, " --at ") != NULL &&
+           strstr(output, option) != NULL;
+}
+
+const char *action_find_override(const char *line, const char *output)
+{
+    struct words words;
+    const struct access_row *row = split_words(line, &words) ? find_access_row(&words) : NULL;
+
+    for (const char *const *option = overrides; row != NULL && *option != NULL; option++)
+        if (access_has_option(row, *option) && !text_list_has(words.list, *option) &&
+            asks_for(output, *option, &words))
+            return name_field(*option);
+    return NULL;
 }
 
 /* ---- a submitted form ---- */
@@ -265,6 +305,20 @@ static int take_line(struct action_call *call, const char *line, struct err *err
     return rc;
 }
 
+/* They stay in call->form, because a command may ask for one after the other. */
+static int take_overrides(struct action_call *call, const json_t *form, struct err *err)
+{
+    for (const char *const *option = overrides; *option != NULL; option++) {
+        if (form_get(form, name_field(*option))[0] == '\0')
+            continue;
+        if (take_field(call, form, name_field(*option), false, err) != ERR_NONE ||
+            add_word(call, *option, err) != ERR_NONE)
+            return err->code;
+        text_join(call->summary, sizeof call->summary, " ", "%s", *option);
+    }
+    return ERR_NONE;
+}
+
 static enum action_step choose_step(const struct action_call *call, bool is_confirmed)
 {
     if (call->action->question == NULL || call->only_shows || is_confirmed)
@@ -309,6 +363,8 @@ int action_prepare(json_t *form, struct action_call *call, struct err *err)
     if (append_env(action, form, err) != ERR_NONE)
         return ERR_NOMEM;
     rc = action->words[0] != '\0' ? take_row(call, form, err) : take_line(call, line, err);
+    if (rc == ERR_NONE)
+        rc = take_overrides(call, form, err);
     call->step = choose_step(call, form_get(form, ACTION_CONFIRMED_FIELD)[0] != '\0');
     if (rc == ERR_NONE && call->step == ACTION_PREVIEW)
         rc = add_word(call, action->preview, err);

@@ -45,6 +45,7 @@ enum action_field_type {
     ACTION_TEXT_AREA, /* only as standard input */
     ACTION_UPLOAD,    /* likewise: a file, which app.js sends as base64url */
     ACTION_NODE,      /* one of the Pis */
+    ACTION_CHECKBOX,  /* for the field of an override */
 };
 
 #define ACTION_UPLOAD_KIB 512
@@ -94,13 +95,18 @@ const struct action *action_at(size_t index);     /* NULL after the last */
 const struct action *action_find(const char *id); /* or NULL */
 const char *action_group_title(enum action_group group);
 
-/* The row whose words are @line, or else one that takes any command. Its fields are added to @form,
- * which may be NULL. */
+/* The row whose words are @line, with or without its consent, or else one that takes any command.
+ * Its fields are added to @form, which may be NULL. */
 const struct action *action_match(const char *line, json_t *form);
 
 /* Whether a button for @line makes sense with these @rights. It is only a forecast of what the
  * login will say. A field may stand in @line, as in .words. */
 bool action_is_offered(const struct access_key *rights, const char *line);
+
+/* An override is --yes or --force. A form adds one to its command by the field "yes" or "force".
+ * Returns the field for the override that @output, of the failed command @line, asks for; or NULL.
+ * This only offers a button: the owner reads that output, and decides. */
+const char *action_find_override(const char *line, const char *output);
 
 /* Writes @pattern with the fields of @form. What does not fit is cut off. */
 void action_fill(const char *pattern, const json_t *form, char *text, size_t size);

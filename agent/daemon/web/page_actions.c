@@ -101,6 +101,13 @@ static void put_field(struct html *html, const struct page *page, const struct a
 
     if (field->label == NULL)
         return;
+    if (field->type == ACTION_CHECKBOX) {
+        html_put(html,
+                 "<label class=\"choice\"><input type=\"checkbox\" name=\"%s\" value=\"yes\">"
+                 "<span>%s</span></label>",
+                 field->name, field->label);
+        return;
+    }
     html_put(html, "<label>%s", field->label);
     if (field->type == ACTION_NODE)
         put_nodes(html, page->status, field->name);

@@ -130,6 +130,22 @@ static void put_question(struct html *html, const struct page *page, const struc
     html_raw(html, "</form>");
 }
 
+/* A preview is repeated, and its question still follows. */
+static void put_override(struct html *html, const struct page_task *task)
+{
+    const char *field =
+        task->output != NULL ? action_find_override(task->line, task->output) : NULL;
+
+    if (field == NULL)
+        return;
+    html_put(html, "<p class=\"big\">It has stopped for the reason above. Go on with --%s?</p>",
+             field);
+    page_form_begin(html, task->action, task->form);
+    if (!task->is_preview)
+        html_raw(html, "<input type=\"hidden\" name=\"" ACTION_CONFIRMED_FIELD "\" value=\"yes\">");
+    html_put(html, "<button name=\"%s\" value=\"yes\">Go on anyway</button></form>", field);
+}
+
 /* A preview of all apps fails if one has no copy. The others can still come back. */
 static bool asks_now(const struct page_task *task)
 {
@@ -159,6 +175,8 @@ static void put_task(struct html *html, const struct page *page, const struct pa
     } else {
         if (task->state == PAGE_TASK_RUNS)
             html_raw(html, "<p class=\"reason\">It goes on if you close this page.</p>");
+        if (task->state == PAGE_TASK_FAILED && task->action->input == NULL)
+            put_override(html, task);
         html_raw(html, "<p data-key=\"back\">");
         put_way_back(html, page, task, "Back to");
         html_raw(html, "</p>");

@@ -51,9 +51,40 @@ static void what_destroys_asks_first(void **state)
     check_form("action=destroy&app=shop&confirmed=yes", ACTION_RUN,
                "[\"destroy\",\"shop\",\"--yes\"]");
     check_form("line=restore+--all", ACTION_PREVIEW, "[\"restore\",\"--all\",\"--dry-run\"]");
-    check_form("line=db+remove+shop", ACTION_ASK, "[\"db\",\"remove\",\"shop\"]");
+    check_form("line=disk+remove+media", ACTION_ASK, "[\"disk\",\"remove\",\"media\"]");
+    assert_non_null(strstr(action_match("offsite remove damaged", NULL)->question, "snapshots"));
     check_form("line=releases+shop", ACTION_RUN, "[\"releases\",\"shop\"]");
     check_form("line=exec+shop", ACTION_RUN, "no such command");
+}
+
+static void a_command_that_needs_consent_gets_it(void **state)
+{
+    static const char *const lines[] = {"data remove a.0",
+                                        "data remove a.0 folder-on-pi1",
+                                        "data remove a.0 --yes",
+                                        "db remove a",
+                                        "protect",
+                                        "protect a",
+                                        "destroy a"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
+        assert_true(text_equals(action_match(lines[i], NULL)->consent, "--yes"));
+    check_form("line=data+remove+a.0+--yes", ACTION_ASK, "[\"data\",\"remove\",\"a.0\"]");
+    check_form("line=protect&confirmed=yes", ACTION_RUN, "[\"protect\",\"--yes\"]");
+}
+
+static void a_refusal_can_be_overridden(void **state)
+{
+    (void)state;
+    assert_string_equal(action_find_override("restore a --accept-loss", "Add --force to"), "force");
+    assert_string_equal(action_find_override("restore a --at 9", "restore a --at 9:00 --yes"),
+                        "yes");
+    assert_null(action_find_override("restore a", "Or first run: data remove a.0 b --yes"));
+    assert_null(action_find_override("restore a --force", "add --force"));
+    assert_null(action_find_override("restart a", "add --force"));
+    check_form("action=undo&app=a&force=yes", ACTION_PREVIEW,
+               "[\"restore\",\"a\",\"--undo\",\"--force\",\"--dry-run\"]");
 }
 
 static void a_form_is_text(void **state)
@@ -104,6 +135,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_value_stays_one_word),
         cmocka_unit_test(what_destroys_asks_first),
+        cmocka_unit_test(a_command_that_needs_consent_gets_it),
+        cmocka_unit_test(a_refusal_can_be_overridden),
         cmocka_unit_test(a_form_is_text),
         cmocka_unit_test(each_row_is_a_command_of_the_login),
     };
