@@ -147,6 +147,17 @@ class PageActions(PhoneTest):
         self.press("Save the file")
         self.finish()
         self.assertEqual(self.inside("shop", "cat ~/'a <b>'/c.conf; echo ."), text + "more\n.")
+        self.act("Open the folder", path="~/a <b>/")
+        self.press("c.conf")
+        self.finish()
+        self.inside("shop", "echo newer > ~/'a <b>'/c.conf")
+        self.press("Save the file", text=text)
+        self.assertIn("has changed since it was opened", self.finish("bad"))
+        self.look("file-changed")
+        self.assertEqual(self.inside("shop", "cat ~/'a <b>'/c.conf"), "newer")
+        self.press("Replace the changed file with this text")
+        self.finish()
+        self.assertEqual(self.inside("shop", "echo .; cat ~/a*/c.conf; echo ."), f".\n{text}.")
         self.page.open(f"{ORIGIN}/apps/shop")
         field = self.page.send("Runtime.evaluate", {
             "expression": "document.querySelector('[type=file]')"})["result"]["objectId"]

@@ -16,6 +16,7 @@
 #define TIMEOUT_MS (INT64_C(12) * 3600 * 1000)
 #define PATIENCE_MS 100 /* for which the first view of a task waits for its end */
 #define RETRY_MS 20
+#define KEPT_INPUT_MAX ((size_t)128 * 1024) /* bytes: twice what the editor opens */
 #define DOWNLOAD_NAME_MAX 100
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._- "
 
@@ -43,6 +44,7 @@ static struct page_task describe_task(const struct agent_job *job)
     if (agent_job_is_running(job))
         return task;
     task.state = job->err.code == ERR_NONE ? PAGE_TASK_SUCCEEDED : PAGE_TASK_FAILED;
+    task.input = json_string_value(json_object_get(job->result, "input"));
     task.is_partial = job->exit.status == err_exit_status(ERR_DEGRADED);
     if (job->exit.signal != 0 || job->exit.status < 0 || job->has_reported_error)
         task.problem = job->err.text;
@@ -141,7 +143,8 @@ void site_get_task(struct api *api, struct http_request *request, const struct p
 static void on_ended(void *context, struct agent_job *job)
 {
     (void)context;
-    (void)job;
+    if (job->err.code == ERR_NONE)
+        (void)json_object_del(job->result, "input");
 }
 
 /* A subject runs one job at a time, and keeps its last few. */
@@ -198,6 +201,8 @@ static void start_task(struct api *api, struct http_request *request,
         json_pack("{s:s, s:s, s:O, s:s, s:b, s:I}", "device", reader->id, "action",
                   call->action->id, "form", call->form, "line", call->line, "isPreview",
                   call->step == ACTION_PREVIEW, "began", (json_int_t)(os_clock_wall_ms() / 1000));
+    if (call->action->keeps_input && strlen(call->input) <= KEPT_INPUT_MAX)
+        (void)json_object_set_new(job->result, "input", json_string(call->input));
     if (call->step == ACTION_RUN && !call->only_shows) {
         char text[EFFECT_TEXT_MAX];
 

@@ -1,6 +1,6 @@
 /* The rows of actions.h. A group shows its rows in this order, and the first row that fits a
  * command of the status is the one that runs it. A row with an .input has no .question, because
- * the input is not kept. */
+ * the input is not kept until the answer. */
 #include "agent/daemon/web/actions.h"
 
 #define DRY_RUN "--dry-run"
@@ -113,8 +113,8 @@ static const struct action actions[] = {
     {"list", "Open the folder", "files {app} list {path}", ACTION_FILES, .result = ACTION_LISTING,
      .fields = {{"path", "Another folder", .example = "/config"}}, .only_shows = true},
     {"open", "Open the file", "files {app} get {path}", .result = ACTION_FILE, .only_shows = true},
-    {"save", "Save the file", "files {app} put {path} --force", .input = "text",
-     .fields = {{"text", "Text", .type = ACTION_TEXT_AREA}}},
+    {"save", "Save the file", "files {app} put {path} --if-unchanged {checksum}", .input = "text",
+     .fields = {{"text", "Text", .type = ACTION_TEXT_AREA}}, .keeps_input = true},
     {"upload", "Upload the file", "files {app} put {path}", ACTION_FILES, .input = "file",
      .fields = {{"file", "File", .type = ACTION_UPLOAD},
                 {"path", "Its new path", .example = "~/logo.png"},

@@ -87,6 +87,7 @@ struct action {
     const char *consent;  /* an option that is added once the question is answered, or NULL */
     enum action_result result;
     bool only_shows;      /* it changes nothing, so it makes no event */
+    bool keeps_input;     /* the page shows it again if the command fails */
     bool is_per_workload; /* an app has a form for each, with that one's name as {app} */
     bool is_rescue;       /* the headline has a large button for it */
 };

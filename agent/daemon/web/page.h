@@ -72,6 +72,7 @@ struct page_task { /* an action that a device has asked for; borrowed */
     const char *output;  /* so far; may be NULL */
     const char *data;    /* the file or listing that it has printed, once it has succeeded */
     size_t data_size;    /* a zero follows */
+    const char *input;   /* what was typed, if the action keeps that and has failed; or NULL */
     const char *problem; /* why the command has not come to its own end, or NULL */
 };
 

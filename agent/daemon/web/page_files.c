@@ -1,4 +1,5 @@
 /* An app's folder, whose entries are buttons, and one of its files, to edit or to download. */
+#include <inttypes.h>
 #include <string.h>
 
 #include "agent/daemon/web/actions.h"
@@ -67,18 +68,49 @@ static bool is_editable(const char *data, size_t size)
     return true;
 }
 
+/* Leaves the form open. A browser drops the first line break. */
+static void put_editor(struct html *html, const json_t *form, const char *label, const char *text)
+{
+    page_form_begin(html, action_find("save"), form);
+    html_put(html,
+             "<label>%s<textarea name=\"text\" rows=\"16\" " PAGE_PLAIN_TEXT
+             ">\n%s</textarea></label>",
+             label, text);
+}
+
+static void put_unsaved(struct html *html, const struct page_task *task)
+{
+    const char *field = action_find_override(task->line, task->output);
+
+    put_editor(html, task->form, "Your text, which is not saved", task->input);
+    if (field != NULL)
+        html_put(html,
+                 "<button name=\"%s\" value=\"yes\">Replace the changed file with this "
+                 "text</button></form>",
+                 field);
+    else
+        html_raw(html, "<button class=\"primary\">Save the file</button></form>");
+    html_put(
+        html,
+        "<form class=\"act\" method=\"post\" action=\"" PAGE_RUN_PATH "\" target=\"_blank\">"
+        "<input type=\"hidden\" name=\"action\" value=\"open\">"
+        "<input type=\"hidden\" name=\"app\" value=\"%s\">"
+        "<button name=\"path\" value=\"%s\">Open the present file in a new tab</button></form>",
+        form_get(task->form, "app"), form_get(task->form, "path"));
+}
+
 static void put_file(struct html *html, const struct page_task *task)
 {
     char size[SIZE_TEXT];
 
     if (is_editable(task->data, task->data_size)) {
-        page_form_begin(html, action_find("save"), task->form);
-        /* A browser drops the first line break. */
-        html_put(html,
-                 "<label>Saving keeps the present file in ~/files-replaced"
-                 "<textarea name=\"text\" rows=\"16\" " PAGE_PLAIN_TEXT ">\n%s</textarea></label>"
-                 "<button class=\"primary\">Save the file</button></form>",
-                 task->data);
+        json_t *form = json_copy((json_t *)task->form);
+
+        (void)json_object_set_new(form, "checksum",
+                                  json_sprintf("%016" PRIx64, hash64(task->data, task->data_size)));
+        put_editor(html, form, "Saving keeps the present file in ~/files-replaced", task->data);
+        html_raw(html, "<button class=\"primary\">Save the file</button></form>");
+        json_decref(form);
     } else {
         html_put(html,
                  "<p class=\"reason\">The page edits only plain text in UTF-8, with Unix line "
@@ -93,7 +125,9 @@ static void put_file(struct html *html, const struct page_task *task)
 void page_files(struct html *html, const struct page_task *task)
 {
     html_raw(html, "<div class=\"dialog\" data-key=\"data\" data-calm>");
-    if (task->action->result == ACTION_LISTING)
+    if (task->input != NULL)
+        put_unsaved(html, task);
+    else if (task->action->result == ACTION_LISTING)
         put_listing(html, task);
     else
         put_file(html, task);

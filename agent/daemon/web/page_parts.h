@@ -47,7 +47,7 @@ void page_rescue(struct html *html, const struct page *page, const struct summar
 void page_app_actions(struct html *html, const struct page *page); /* needs page->app */
 void page_new_app(struct html *html, const struct page *page);
 
-/* page_files.c: task->data, as a listing or as a file. */
+/* page_files.c: task->data, as a listing or as a file; or task->input, which was not saved. */
 void page_files(struct html *html, const struct page_task *task);
 
 /* page_add_app.c: task->data, if it is of a store or a Compose file, with the next form. */

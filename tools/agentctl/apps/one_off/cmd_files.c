@@ -15,6 +15,7 @@
 #include "tools/agentctl/lib/suggest.h"
 
 #define OPERATION_SIZE 96
+#define IF_UNCHANGED "if-unchanged" /* the word of files-work before a checksum */
 
 static bool is_verb(const char *word)
 {
@@ -42,7 +43,8 @@ static int run_transfer(const struct context *context, const char *app, const ch
 {
     bool is_put = strcmp(verb, "put") == 0;
     char self[PATH_MAX], operation[OPERATION_SIZE];
-    const char *words[] = {self, "files-work", "--", verb, path, NULL, NULL, NULL};
+    const char *words[] = {self, "files-work", "--", verb, path, NULL, NULL, NULL, NULL};
+    const char *checksum = option_value(context, "--if-unchanged");
     /* As an operation, it does not take a lost connection for the end of its input. */
     const struct one_off command = {.workload = app,
                                     .argv = words,
@@ -54,8 +56,13 @@ static int run_transfer(const struct context *context, const char *app, const ch
     struct err err;
     int status = 0;
 
-    if (option_given(context, "--force"))
+    /* An older files-work ignores the checksum. Without "force", it then replaces nothing. */
+    if (option_given(context, "--force")) {
         words[text_list_count(words)] = "force";
+    } else if (checksum != NULL) {
+        words[text_list_count(words)] = IF_UNCHANGED;
+        words[text_list_count(words)] = checksum;
+    }
     if (option_given(context, "--no-same-owner"))
         words[text_list_count(words)] = "no-same-owner";
     snprintf(operation, sizeof operation, "files %.63s put", app);
@@ -86,6 +93,8 @@ static int cmd_files(const struct context *context, int argc, char **argv)
     is_removal = strcmp(argv[1], "remove") == 0;
     if (!is_put && (option_given(context, "--force") || option_given(context, "--no-same-owner")))
         return usage("files", "takes --force and --no-same-owner only with put");
+    if (option_given(context, "--if-unchanged") && (!is_put || text_ends_with(argv[2], "/")))
+        return usage("files", "takes --if-unchanged only with put of one file");
     if (is_removal && !is_kept_folder(argv[2]))
         return usage("files", "removes only \"~/" FILES_REPLACED "\" or one of its folders. "
                               "For other files, run rm in the app");
@@ -198,7 +207,8 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
         return fail_with(ERR_IO, "files-work is run by the command files, and needs $HOME");
     is_put = strcmp(argv[0], "put") == 0;
     transfer.name = argv[1];
-    transfer.may_replace = text_list_has(words + 2, "force");
+    transfer.checksum = argc > 3 && strcmp(argv[2], IF_UNCHANGED) == 0 ? argv[3] : NULL;
+    transfer.may_replace = transfer.checksum != NULL || text_list_has(words + 2, "force");
     transfer.keeps_modes = !text_list_has(words + 2, "no-same-owner");
     transfer.keeps_owners = transfer.keeps_modes && getenv(IMAGE_ROOT_VARIABLE) != NULL &&
                             text_ends_with(transfer.name, "/");
@@ -214,6 +224,8 @@ static int cmd_files_work(const struct context *context, int argc, char **argv)
 
 static const struct command_option files_options[] = {
     {"--force", .help = "with put: replace what exists, and keep it in ~/files-replaced"},
+    {"--if-unchanged", "SUM",
+     .help = "for the page's editor: put replaces only the file it has opened"},
     {"--no-same-owner", .help = "with put: an archive's files get the owner of their folder"},
     {0},
 };
@@ -245,7 +257,7 @@ const struct command files_command = {
 
 const struct command files_work_command = {
     .name = "files-work",
-    .arguments = "get PATH | put PATH [force] [no-same-owner] | remove PATH",
+    .arguments = "get PATH | put PATH [force | if-unchanged SUM] [no-same-owner] | remove PATH",
     .summary = "copy files in an app's sandbox",
     .help = "For internal use: the command files runs it as a one-off command.\n",
     .place = PLACE_HERE,

@@ -18,7 +18,8 @@ struct app_transfer {
     const char *volumes; /* the app's, one on each line, if .view shows its data folder; or NULL */
     int stream;
     bool may_replace;
-    bool keeps_owners; /* those of an archive */
+    const char *checksum; /* only a file with this hash64, in hexadecimal, is replaced; or NULL */
+    bool keeps_owners;    /* those of an archive */
     bool keeps_modes;
 };
 
@@ -33,7 +34,7 @@ int app_transfer_list(const struct app_transfer *transfer, struct err *err);
 
 /* Reads all of .stream into the file, or if .name ends with a slash, adds the files of that tar
  * archive to the folder. All have arrived and are checked before the first is renamed into place.
- * Errors: ERR_EXISTS, ERR_INVALID, and as above. */
+ * Errors: ERR_EXISTS, ERR_INVALID, ERR_CONFLICT (.checksum differs), and as above. */
 int app_transfer_put(const struct app_transfer *transfer, struct err *err);
 
 #endif

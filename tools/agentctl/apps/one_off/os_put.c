@@ -1,11 +1,13 @@
 /* app_transfer_put: receives a file or an archive, which os_merge.h then moves into place. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/id.h"
 #include "tools/agentctl/apps/one_off/docker_volume.h"
 #include "tools/agentctl/apps/one_off/os_database.h"
 #include "tools/agentctl/apps/one_off/os_merge.h"
@@ -14,6 +16,7 @@
 #define VOLUMES "/" CONTAINER_VOLUMES
 #define DOCKER_VOLUME_OPTIONS "opts.json" /* beside DOCKER_VOLUME_DATA */
 #define BLOCK_BYTES 65536
+#define COMPARED_MAX ((size_t)2 << 20) /* bytes; the page shows no larger file */
 
 /* ---- one file ---- */
 
@@ -37,6 +40,26 @@ static int receive_bytes(int from, int to, struct err *err)
     return ERR_NONE;
 }
 
+static int check_unchanged(const struct merge_part *part, const char *expected, struct err *err)
+{
+    char found[sizeof "0123456789abcdef"] = "";
+    struct text bytes = {0};
+    int rc = os_file_read(AT_FDCWD, part->real, O_NOFOLLOW | O_NONBLOCK, COMPARED_MAX, &bytes, err);
+
+    if (rc == ERR_NONE) {
+        snprintf(found, sizeof found, "%016" PRIx64, hash64(bytes.data, bytes.size));
+        text_free(&bytes);
+    } else if (rc != ERR_NOTFOUND && rc != ERR_LIMIT) {
+        return rc;
+    }
+    if (rc == ERR_NONE && strcmp(found, expected) == 0)
+        return ERR_NONE;
+    return err_set(err, ERR_CONFLICT,
+                   "%.200s has changed since it was opened, so nothing was saved. To replace it "
+                   "anyway, add --force",
+                   part->name);
+}
+
 /* A replaced file keeps its permissions. */
 static int receive_file(struct merge *merge, const struct merge_part *part, struct err *err)
 {
@@ -55,6 +78,8 @@ static int receive_file(struct merge *merge, const struct merge_part *part, stru
     if (rc == ERR_NONE && os_lstat(part->real, &old) == 0 &&
         chmod(part->staged, old.st_mode & ACCESSPERMS) != 0)
         rc = err_errno(err, ERR_IO, errno, "set the mode of %.200s", part->name);
+    if (rc == ERR_NONE && merge->transfer->checksum != NULL)
+        rc = check_unchanged(part, merge->transfer->checksum, err);
     return rc;
 }
 
