@@ -75,12 +75,35 @@ static const char *find_login_node(const struct status *status)
     return name != NULL ? name : status->self_name;
 }
 
+/* The view Data shows what these commands print, and has the buttons for the next step. */
+static bool lists_data(const char *line)
+{
+    return strcmp(line, "data") == 0 || text_starts_with(line, "data list ");
+}
+
+/* A view is not run, so the verb before it changes too. */
+static void put_data_link(struct html *html)
+{
+    static const char *const verbs[][2] = {
+        {"run: ", "open "}, {"run ", "open "}, {"Run ", "Open "}};
+
+    for (size_t i = 0; html->text.size > 0 && i < sizeof verbs / sizeof verbs[0]; i++) {
+        if (!text_ends_with(html->text.data, verbs[i][0]))
+            continue;
+        text_truncate(&html->text, html->text.size - strlen(verbs[i][0]));
+        html_raw(html, verbs[i][1]);
+    }
+    html_raw(html, "<a class=\"button\" href=\"/data#unused\">Data</a>");
+}
+
 static void put_advice_part(void *context, const char *part, bool is_command)
 {
     struct html *html = context;
     const char *line = is_command ? page_offered_line(html->reader, part) : NULL;
 
-    if (line != NULL)
+    if (line != NULL && lists_data(line))
+        put_data_link(html);
+    else if (line != NULL)
         page_line_button(html, "line", line, line);
     else if (is_command)
         html_put(html, "<code class=\"command\">%s</code>", part);

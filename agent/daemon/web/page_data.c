@@ -238,6 +238,8 @@ void page_data(struct html *html, const struct page *page)
     for (const struct listing_entry *silent = list.problems; silent != NULL; silent = silent->next)
         html_put(html, "<p>The folders and copies on %s are not listed: %s.</p>", silent->node,
                  silent->problem);
+    if (page->reader != NULL && list.count > 0)
+        page_command(html, page, "List the backups", "data list");
     html_raw(html, "</section>\n");
     put_others(html, page, &list);
     listing_free(&list);

@@ -102,6 +102,28 @@ static void an_overdue_backup_is_not_healthy(void **state)
     status_fixture_end(&f);
 }
 
+static void a_second_folder_leads_to_the_view_data(void **state)
+{
+    static const struct data_claim claim = {.instance = "notes.0", .state = DATA_KEPT};
+    struct status_data folder = {&claim, true, STATUS_DATA_UNUSED, "pi2 has another one",
+                                 .details.what = "pi2 has another one"};
+    struct status_fixture f;
+    struct page page;
+    char *html = NULL;
+    size_t size;
+
+    (void)state;
+    assert_true(status_fixture("healthy", &f));
+    f.status.data = &folder;
+    f.status.data_count = 1;
+    page = status_fixture_page(&f, NULL);
+    page.reader = &(struct page_reader){.name = "phone"};
+    assert_int_equal(page_render(&page, "/", &html, &size, NULL), ERR_NONE);
+    assert_non_null(strstr(html, "To list them, open <a class=\"button\" href=\"/data#unused\">"));
+    free(html);
+    status_fixture_end(&f);
+}
+
 static void an_app_that_is_down_comes_first(void **state)
 {
     struct status_fixture f;
@@ -503,6 +525,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(says_everything),
         cmocka_unit_test(an_overdue_backup_is_not_healthy),
+        cmocka_unit_test(a_second_folder_leads_to_the_view_data),
         cmocka_unit_test(an_app_that_is_down_comes_first),
         cmocka_unit_test(text_is_never_markup),
         cmocka_unit_test(every_tag_is_closed),
