@@ -204,7 +204,9 @@ class PageActions(PhoneTest):
         self.assertEqual(self.inside("shop", "cat ~/note"), "b")
 
     def test_7_removing_and_signing_out(self):
-        self.act("Remove the app", asks="Remove shop?")
+        self.assertIn("Back to the overview", self.act("Remove the app", asks="Remove shop?"))
+        self.page.open(f"{ORIGIN}/apps/shop")
+        self.assertNotIn("Push a fix", self.text())
         self.page.open(f"{ORIGIN}/data")
         self.await_text("The files of a workload that was removed")
         line = self.page.evaluate(

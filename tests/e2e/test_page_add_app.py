@@ -42,7 +42,10 @@ class AddApp(StoreTest, PhoneTest):
         self.look("compose-refused")
         self.choose("source.without=SYS_TIME")
         self.press("Try again", env="TOKEN=made-up-token")
-        self.assertIn("https://wiki.local/", self.finish())
+        self.assertNotIn("Ctrl-C", self.finish())
+        self.assertEqual(self.page.evaluate("document.querySelector('#state + p a').href"),
+                         "https://wiki.local/")
+        self.look("compose-installed")
         self.assertEqual(self.sh("wiki", "echo $TOKEN $WORD"), "made-up-token </textarea>one")
 
         self.page.open(f"{ORIGIN}/apps/wiki")

@@ -59,6 +59,17 @@ void page_app_start(struct html *html, const struct page *page, const char *app)
 
 /* ---- the state ---- */
 
+static bool has_failed_push(const struct status *status, const char *app)
+{
+    for (size_t i = 0; i < status->revision_count; i++) {
+        const struct status_revision *r = &status->revisions[i];
+
+        if (strcmp(r->app, app) == 0)
+            return r->count > 0 && r->candidates[0].has_failed;
+    }
+    return false;
+}
+
 static void put_state(struct html *html, const struct page *page)
 {
     const char *app = page->app->name;
@@ -84,8 +95,11 @@ static void put_state(struct html *html, const struct page *page)
     if (running == 0)
         html_put(html, "<p class=\"empty\">%s</p>",
                  off > 0 ? "It is stopped." : "No release of it runs.");
-    if (running + off == 0)
+    if (running + off == 0 && has_failed_push(page->status, app))
         page_command(html, page, "Push a fix, or give it up", "destroy %s", app);
+    else if (running + off == 0)
+        html_raw(html, "<p class=\"reason\">If you have removed it, any files that it has left are "
+                       "under <a href=\"/data#unused\">Data</a>.</p>");
     /* A device has these buttons in the next card. */
     if (running == 0 && page->reader == NULL)
         page_app_start(html, page, app);

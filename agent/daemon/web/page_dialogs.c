@@ -105,10 +105,11 @@ static void put_way_back(struct html *html, const struct page *page, const struc
     const struct desired *desired = page->status->desired;
     const char *app = form_get(task->form, "app");
     const struct desired_workload *w = desired != NULL ? desired_workload(desired, app) : NULL;
+    bool is_removed = task->action->group == ACTION_REMOVAL && task->state == PAGE_TASK_SUCCEEDED;
 
     if (w != NULL && !page_has_app(page->status, app))
         app = w->app;
-    if (page_has_app(page->status, app))
+    if (page_has_app(page->status, app) && !is_removed)
         html_put(html, "<a class=\"button\" href=\"" PAGE_APP_PATH "%s\">%s %s</a>", app, words,
                  app);
     else
@@ -154,6 +155,18 @@ static bool asks_now(const struct page_task *task)
     return task->state == PAGE_TASK_SUCCEEDED || task->is_partial;
 }
 
+/* The output names the address only at its end. An entry of the catalogue names its app. */
+static void put_address(struct html *html, const struct page *page, const struct page_task *task)
+{
+    const char *app = form_get(task->form, "app");
+
+    if (task->action->result != ACTION_DEPLOYMENT && task->action->group != ACTION_NEW_APP)
+        return;
+    html_raw(html, "<p class=\"address\" data-key=\"address\">");
+    page_app_links(html, page, app[0] != '\0' ? app : form_get(task->form, "entry"));
+    html_raw(html, "</p>");
+}
+
 static void put_task(struct html *html, const struct page *page, const struct page_task *task)
 {
     struct page_look look = look_at_task(task);
@@ -162,6 +175,8 @@ static void put_task(struct html *html, const struct page *page, const struct pa
     html_put(html, "<p id=\"state\" role=\"status\" data-state=\"%s\">", look.tone);
     html_badge(html, look.tone, look.symbol, look.word);
     html_put(html, " <code>%s</code></p>", task->line);
+    if (task->state == PAGE_TASK_SUCCEEDED)
+        put_address(html, page, task);
     if (task->output != NULL && task->output[0] != '\0' && !page_add_app_explains(task))
         html_put(html, "<pre class=\"output\" data-key=\"output\" data-calm>\n%s</pre>",
                  task->output);

@@ -77,7 +77,7 @@ static void put_link(struct html *html, const char *url, const char *name)
 
 /* Writes one link per workload: its first route that a browser can open. Routes with host names
  * come first, and show their URL. The view of an app has room for all of those. */
-static void put_links(struct html *html, const struct page *page, const char *app)
+void page_app_links(struct html *html, const struct page *page, const char *app)
 {
     const json_t *routes = json_object_get(page->routes, "items");
 
@@ -182,7 +182,7 @@ static void put_facts(struct html *html, const struct page *page, const struct t
     put_release(html, page->status, tile);
     put_backups(html, page->status, tile);
     html_raw(html, "<p class=\"links\">");
-    put_links(html, page, tile->app);
+    page_app_links(html, page, tile->app);
     html_raw(html, "</p>");
 }
 

@@ -70,6 +70,7 @@ const struct status_app *page_next_workload(const struct page *page,
 
 /* page_overview.c */
 void page_app_glance(struct html *html, const struct page *page, const char *app); /* its tile */
+void page_app_links(struct html *html, const struct page *page, const char *app);
 void page_overview(struct html *html, const struct page *page);
 
 /* page_history.c: a line of the last 24 hours with its name and newest value; nothing if nothing is

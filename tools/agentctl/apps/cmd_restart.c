@@ -7,6 +7,7 @@
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_workloads.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define WAIT_S 300 /* the default of --timeout for this command */
 #define POLL_MS 300
@@ -180,9 +181,9 @@ static bool report_crash(const struct restart *r, const json_t *now, long wait_s
             continue;
         fprintf(stderr,
                 "%s on %s has failed, and will be started again: %s. See agentctl logs -p %s\n"
-                "Waiting up to %ld s for it to be ready; Ctrl-C ends only the wait.\n",
+                "Waiting up to %ld s for it to be ready%s.\n",
                 name, member_string(instance, "node"), member_string(instance, "reason"), name,
-                wait_s);
+                wait_s, getenv(DEVICE_VARIABLE) == NULL ? "; Ctrl-C ends only the wait" : "");
         return true;
     }
     return false;

@@ -1,6 +1,7 @@
 /* Starts a data operation on an agent and shows its progress. The operation does not depend on
  * agentctl: it goes on if agentctl is killed or its ssh connection is lost. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/jobs/call.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define CLEAR_LINE "\r\033[K" /* written past the output filter */
 #define POLL_MS 200
@@ -184,9 +186,9 @@ static bool report_crash(const struct answer_instance *instance, long wait_s)
     fprintf(stderr,
             "%s has crashed: %s\n"
             "To read its last output, run: agentctl logs -p %s\n"
-            "Its data is in place. Waiting up to %ld s for it to be ready; Ctrl-C ends only the "
-            "wait.\n",
-            instance->name, instance->reason, instance->name, wait_s);
+            "Its data is in place. Waiting up to %ld s for it to be ready%s.\n",
+            instance->name, instance->reason, instance->name, wait_s,
+            getenv(DEVICE_VARIABLE) == NULL ? "; Ctrl-C ends only the wait" : "");
     return true;
 }
 

@@ -1,11 +1,13 @@
 /* Waits until an app runs on its restored data, and names an earlier point if it does not. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tools/agentctl/apps/change/apps.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/lib/wait.h"
+#include "tools/agentctl/lib/suggest.h"
 
 #define READY_S 120 /* the default of --timeout */
 
@@ -123,7 +125,8 @@ static int await_ready(const struct context *context, struct start *start)
     struct err err;
 
     if (!context->quiet)
-        fprintf(stderr, "Waiting until %s is ready. Ctrl-C ends only the waiting\n", start->app);
+        fprintf(stderr, "Waiting until %s is ready%s\n", start->app,
+                getenv(DEVICE_VARIABLE) == NULL ? ". Ctrl-C ends only the waiting" : "");
     if (wait_until(&wait, check_app, &err) != ERR_NONE)
         return fail(&err);
     if (!context->quiet)
