@@ -56,6 +56,9 @@ class AddApp(StoreTest, PhoneTest):
         self.press("Deploy this file", file=text.replace("one", "two"))
         self.finish()
         self.assertEqual(self.sh("wiki", "echo $TOKEN $WORD"), "made-up-token </textarea>two")
+        self.page.open(f"{ORIGIN}/apps/wiki")
+        self.press("Show the variables")
+        self.assertEqual(self.finish().count("TOKEN="), 1)
 
     def test_2_a_store_is_connected_searched_and_installed_from(self):
         entry = ENTRY.format(image=self.notes_image, more="").replace("Writes", "<i>Writes")

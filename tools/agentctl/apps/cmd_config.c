@@ -89,21 +89,38 @@ static void print_own(const struct settings *s, const char *purpose)
     json_decref(variables);
 }
 
+/* Leaves out the variables that @shown, which may be NULL, has with the same value. */
+static void print_workload(const struct desired_workload *w, const json_t *shown)
+{
+    bool has_heading = shown == NULL;
+
+    if (has_heading)
+        printf("# %s, in %s\n", w->name, w->file);
+    for (size_t i = 0; i < w->env.count; i++) {
+        const char *name = w->env.pairs[i].name, *value = w->env.pairs[i].value;
+
+        if (text_equals(json_string_value(json_object_get(shown, name)), value))
+            continue;
+        if (!has_heading)
+            printf("# %s also gets, in %s\n", w->name, w->file);
+        has_heading = true;
+        printf("%s=%s\n", name, value);
+    }
+}
+
 static void print_settings(const struct settings *s)
 {
+    bool is_compose = regenerate_is_compose(s->before, s->app);
+    json_t *shown = is_compose ? apps_list_variables(s->before, s->desired, s->app) : NULL;
+
     if (!apps_has_workloads(s->desired, s->app))
         print_own(s, "first push");
-    else if (regenerate_is_compose(s->before, s->app))
+    else if (is_compose)
         print_own(s, "Compose file");
-    for (size_t i = 0; i < s->desired->workload_count; i++) {
-        const struct desired_workload *w = &s->desired->workloads[i];
-
-        if (!is_own(s, w))
-            continue;
-        printf("# %s, in %s\n", w->name, w->file);
-        for (size_t k = 0; k < w->env.count; k++)
-            printf("%s=%s\n", w->env.pairs[k].name, w->env.pairs[k].value);
-    }
+    for (size_t i = 0; i < s->desired->workload_count; i++)
+        if (is_own(s, &s->desired->workloads[i]))
+            print_workload(&s->desired->workloads[i], shown);
+    json_decref(shown);
 }
 
 static json_t *describe_workload(const struct desired_workload *w)
