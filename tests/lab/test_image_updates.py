@@ -260,6 +260,8 @@ class Newer(UpdateTest):
         self.check_again()
         self.await_troubles("newer-image/one", "newer-version/one", "newer-image/two-db",
                             "newer-image/built")
+        self.assertIn("one uses version 1.9 of its image, and version 1.10 is available",
+                      str(self.pi1.get("/v1/status")))
         said = self.image("check")
         self.assertRegex(said, r"two-db +\S+ +moved +-\n")
         self.assertIn("image update one :1.10", said)

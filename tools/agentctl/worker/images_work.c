@@ -37,8 +37,8 @@ static void report_image(const struct used_images *images, const struct used_ima
         return;
     command = used_image_advise_version(images, image);
     report(TROUBLE_NEWER_VERSION, name,
-           json_sprintf("the %s of %s has the version %.40s, after its %.40s", kind, name,
-                        image->newer_tag, image->name.tag),
+           json_sprintf("%s uses version %.40s of its %s, and version %.40s is available", name,
+                        image->name.tag, kind, image->newer_tag),
            command != NULL ? "Read its notes on upgrading. To take it, run {}."
                            : "Read its notes on upgrading. To see how to take it, run {}.",
            command != NULL ? command : json_string("agentctl image check"));
