@@ -50,7 +50,8 @@ class PhoneTest(PageTest):
         button = (f"[...document.querySelectorAll('button')].find((b) => "
                   f"b.textContent === {json.dumps(label)})")
         page.until(button, lambda: f"no button {label!r} in: {self.text()}", 120)
-        page.evaluate(f"window.isOld = true; {button}.closest('details')?.setAttribute('open', '')")
+        page.evaluate("window.oldAddress = location.href")
+        page.evaluate(f"{button}.closest('details')?.setAttribute('open', '')")
         for name, value in fields.items():
             field = f"{button}.form.elements[{json.dumps(name)}]"
             if page.holds(f"{field}.options"):
@@ -61,7 +62,8 @@ class PhoneTest(PageTest):
         page.evaluate(f"{button}.focus()")
         page.send("Input.dispatchKeyEvent", {"type": "keyDown", "key": "Enter", "text": "\r",
                                              "windowsVirtualKeyCode": 13})
-        page.until("!window.isOld && document.readyState === 'complete'", f"{label} led nowhere")
+        page.until("window.oldAddress !== location.href && document.readyState === 'complete'",
+                   f"{label} led nowhere")
 
     def finish(self, state="ok"):
         self.page.until(ENDED, self.text, 180)

@@ -252,7 +252,7 @@ static void put_editor(struct html *html, const char *action, const json_t *resu
 {
     const char *app = page_json_text(result, "app");
     bool is_new = strcmp(action, "compose") == 0;
-    bool is_refused = json_object_get(result, "result") != NULL;
+    bool has_failed = json_object_get(result, "result") != NULL;
 
     begin_form(html, action, is_new ? NULL : json_pack("{s:s}", "app", app));
     if (is_new)
@@ -262,12 +262,11 @@ static void put_editor(struct html *html, const char *action, const json_t *resu
              " required>\n%s</textarea></label><label>%s<textarea name=\"env\" "
              "rows=\"3\" " PAGE_PLAIN_TEXT "></textarea></label>",
              page_json_text(result, "text"),
-             is_refused
-                 ? "Its .env, if it has one. This was not kept, so paste it again"
-                 : "Further variables, as in a .env. Those that the app has stay as they are");
+             is_new ? "Its .env, if it has one. Paste it again if it is missing here"
+                    : "Variables to add or change, as in a .env. The others stay as they are");
     put_answers(html, result);
     html_put(html, "<button class=\"primary\">%s</button></form>",
-             is_refused ? "Try again" : action_find(action)->label);
+             has_failed ? "Try again" : action_find(action)->label);
 }
 
 /* ---- which of these ---- */

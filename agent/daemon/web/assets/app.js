@@ -134,6 +134,27 @@
     else sent = performance.now();
   }
 
+  // No Pi keeps the .env of a refused file. So its form is sent without leaving this page, whose
+  // memory has the text for the next form.
+  let pastedEnv = "";
+  async function sendWithEnv(event) {
+    const form = event.target, env = form.elements.env?.value;
+    if (event.defaultPrevented || !env) return;
+    event.preventDefault();
+    try {
+      const answer = await fetch(form.getAttribute("action"),
+        { method: "POST", body: new URLSearchParams(new FormData(form)) });
+      const html = await answer.text();
+      if (!answer.headers.get("Content-Type")?.startsWith("text/html")) return setLost(true);
+      pastedEnv = env;
+      history.pushState(null, "", answer.redirected ? answer.url : "#refused");
+      $("page").replaceChildren();
+      show(html);
+      scrollTo(0, 0);
+      sent = -Infinity;
+    } catch { setLost(true); }
+  }
+
   // A file travels as text in the hidden field after its own. The form waits until that is filled.
   function readUpload({ target: input }) {
     if (input.type !== "file") return;
@@ -173,6 +194,7 @@
     copyAttributes($("page"), fresh.getElementById("page"));
     morphChildren($("page"), fresh.getElementById("page"));
     morphChildren(document.querySelector("footer"), fresh.querySelector("footer"));
+    if (pastedEnv) for (const field of document.getElementsByName("env")) field.value ||= pastedEnv;
     tick();
   }
 
@@ -199,9 +221,12 @@
   async function poll() {
     polled = asked = performance.now();
     try {
+      const address = location.href;
       const answer = await fetch(location.pathname + location.search,
         { cache: "no-store", signal: AbortSignal.timeout(SILENT_MS) });
-      if (answer.ok) show(await answer.text());
+      const html = await answer.text();
+      if (address !== location.href) polled = 0; // the page has moved on meanwhile
+      else if (answer.ok) show(html);
       else if ([403, 404].includes(answer.status)) location.reload(); // it is gone, or the device has ended
     } catch { /* its silence counts */ }
     asked = 0;
@@ -221,6 +246,8 @@
 
   document.addEventListener("change", readUpload);
   document.addEventListener("submit", sendOnce);
+  document.addEventListener("submit", sendWithEnv);
+  addEventListener("popstate", () => { if (pastedEnv) location.reload(); });
   document.addEventListener("click", copyCommand);
   if (location.pathname === "/log")
       return; // log.js keeps that page fresh

@@ -96,12 +96,12 @@ const struct command compose_command = {
     .name = "compose",
     .arguments = "up APP | show APP",
     .summary = "run a Compose file as an app, without Git",
-    .help = "up reads the file from standard input, and deploys it as a push would. For an\n"
-            "app that exists, it replaces that file and keeps the others. A .env may follow,\n"
-            "after the line \"" INPUT_SEPARATOR
-            "\": the app's config gains the variables that it lacks.\n\n"
-            "show prints the app's file. To go on with Git: git clone covey@pi1.local:APP.git\n\n"
-            "From your PC: cat compose.yaml | ssh covey@pi1.local compose up APP\n",
+    .help =
+        "up reads the file from standard input, and deploys it as a push would. For an\n"
+        "app that exists, it replaces that file and keeps the others. A .env may follow,\n"
+        "after the line \"" INPUT_SEPARATOR "\": its values replace those in the app's config.\n\n"
+        "show prints the app's file. To go on with Git: git clone covey@pi1.local:APP.git\n\n"
+        "From your PC: cat compose.yaml | ssh covey@pi1.local compose up APP\n",
     .examples = "  agentctl compose up wiki < compose.yaml\n"
                 "  agentctl compose show wiki\n",
     .options = options,

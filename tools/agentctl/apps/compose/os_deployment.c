@@ -264,20 +264,19 @@ static void write_message(struct plan *plan, const struct git_repo *repo, const 
     plan->change.notice = plan->notice.data;
 }
 
-static void note_unused_env(struct plan *plan, const struct git_repo *repo, const char *tree,
-                            const char *env_path)
+/* The plan takes a .env that it uses out of @tree. */
+static int check_env_is_used(const struct git_repo *repo, const char *tree, const char *env_path,
+                             struct err *err)
 {
-    static const char note[] = "note: the Compose file uses no variable of the .env, so that is "
-                               "left out. Pass a variable on, as in \"NAME: ${NAME}\"\n";
     json_t *files = json_pack("{s:n}", env_path);
+    int rc = import_read_files(repo, tree, IMPORT_TOP, files, err);
 
-    if (plan->deployment->env != NULL && !plan->is_repeated &&
-        import_read_files(repo, tree, IMPORT_TOP, files, NULL) == ERR_NONE &&
-        json_is_string(json_object_get(files, env_path))) {
-        print_prefixed(VERDICT_PREFIX, note);
-        text_put(&plan->notes, "%s", note);
-    }
+    if (rc == ERR_NONE && json_is_string(json_object_get(files, env_path)))
+        rc = err_set(err, ERR_INVALID,
+                     "the Compose file uses no variable of the .env. Pass one on, as in "
+                     "\"NAME: ${NAME}\", or leave the .env out");
     json_decref(files);
+    return rc;
 }
 
 static int plan_in(struct plan *plan, const struct git_repo *repo, const json_t *base,
@@ -287,6 +286,7 @@ static int plan_in(struct plan *plan, const struct git_repo *repo, const json_t 
     struct import import = {.name = d->app,
                             .context = d->context,
                             .is_repeated = plan->is_repeated,
+                            .given_env = d->has_made_env ? NULL : d->env,
                             .has_made_env = d->has_made_env};
     json_t *architectures = apps_read_platform(d->context, &import.platform);
     char path[DESIRED_PATH_MAX], env_path[DESIRED_PATH_MAX];
@@ -316,10 +316,10 @@ static int plan_in(struct plan *plan, const struct git_repo *repo, const json_t 
                      d->app, d->app);
     if (rc == ERR_NONE)
         rc = list_files(plan, &changes, import.new_settings, err);
-    if (rc == ERR_NONE) {
-        note_unused_env(plan, repo, changes.tree, env_path);
+    if (rc == ERR_NONE && import.given_env != NULL)
+        rc = check_env_is_used(repo, changes.tree, env_path, err);
+    if (rc == ERR_NONE)
         write_message(plan, repo, base, &changes, import.new_settings == NULL);
-    }
     if (settings.failed || plan->subject.failed || plan->trailers.failed || plan->notice.failed)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     import_changes_free(&changes);

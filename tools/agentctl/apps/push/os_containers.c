@@ -21,6 +21,7 @@
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/repository/progress/verdict.h"
+#include "tools/agentctl/apps/push/given_env.h"
 
 #define RECOMMENDED_MEMORY (UINT64_C(1) << 30)
 
@@ -358,10 +359,11 @@ static int import_env_file(const struct container_push *push, struct compose_inp
     }
     if (rc == ERR_NONE && is_told && json_object_size(values) > 0)
         fprintf(stderr,
-                VERDICT_PREFIX "%s stays out of the cluster's repository. The app's config gains "
+                VERDICT_PREFIX "%s stays out of the cluster's repository. The app's config %s "
                                "%zu of its variables\n",
-                first->env_file, json_object_size(values));
-    if (rc == ERR_NONE && is_told)
+                first->env_file, push->import->given_env != NULL ? "takes" : "gains",
+                json_object_size(values));
+    if (rc == ERR_NONE && is_told && push->import->given_env == NULL)
         fprintf(stderr,
                 VERDICT_PREFIX "a push changes no variable that the config has. To change them, "
                                "run: cat %s | ssh covey@%s config %s import\n",
@@ -377,11 +379,22 @@ static int plan_compose(const struct container_push *push, struct compose_input 
                         struct compose_output *output, char env_file[DESIRED_PATH_MAX],
                         struct import_changes *changes, struct err *err)
 {
+    json_t *changed = json_object(), *value;
+    const char *name;
     int rc;
 
     input->reads_env_file =
         is_push(push->import) && !push->import->is_stored && push->import->context != NULL;
+    if (input->reads_env_file && push->import->given_env != NULL)
+        given_env_take_changed(push->import, input->variables, changed);
     rc = compose_plan(input, output, err);
+    /* The plan skips those that no service uses now, whose old values would come back later. */
+    json_object_foreach(changed, name, value)
+    {
+        if (rc == ERR_NONE && json_object_get(output->clear, name) == NULL)
+            (void)json_object_set(output->private, name, value);
+    }
+    json_decref(changed);
     if (rc != ERR_NONE || output->env_file[0] == '\0')
         return rc;
     memcpy(env_file, output->env_file, DESIRED_PATH_MAX);
