@@ -24,6 +24,7 @@ PHRASE = re.compile(r"[a-z]{2},? [a-z]{2}|^[a-z]+: $")  # a single word is a pro
 ALLOWED = {
     # The output of other programs.
     "agent/network/certificates/helper/": {"retry after "},
+    "agent/supervisor/image/os_buildah.c": {'Error: building at STEP "', "while running runtime: "},
     "agent/data/copy/transfer/os_rsync.c": {"quota exceeded"},
     "agent/deploy/git/": {"Host key verification failed"},
     "agent/k3s/client/": {" is invalid: ", "field not declared in schema", "field is immutable"},
@@ -42,6 +43,11 @@ ALLOWED = {
     },
     # It only rewords the commands in a message as that is printed.
     "tools/agentctl/login/reader.c": {"ssh covey@", "log in to"},
+    "tools/agentctl/lib/quotes.c": {"ssh covey@"},
+    # They only turn the commands and places in a message into buttons and links.
+    "agent/daemon/web/page.c": {"data list "},
+    "agent/daemon/web/page_actions.c": {"ssh covey@"},
+    "tools/agentctl/apps/compose/messages.c": {": ssh covey@", "warning: "},
     # Fixed values and formats, which are no sentences.
     # How agent-image marks its message; its exit status is the code.
     "agent/deploy/builds/": {"error: "},

@@ -35,8 +35,8 @@ READ_ONLY = """status, apps, logs, releases, data list, data export, db list, db
     offsite get, events, top, alerts test, members, net, routes, names, wait, validate, diff,
     builds, history, get, explain, secret seal, secret rotate, secret keys,
     offsite list, token list, node list, backup, ssh-key list, keys status, kubeconfig, doctor,
-    bugreport, version, completion bash, completion zsh, completion fish, page,
-    image list, image show"""
+    bugreport, version, completion bash, completion zsh, completion fish,
+    image list, image show, image check, compose show, store list, store search, store show"""
 CASES = ("refused", "unanswered", "typed_again", "two_at_once", "disconnected", "power_cut")
 CASES_OF_EVERY_ROW = ("refused", "typed_again")
 # How a command survives an interruption depends on the mechanism that carries it out. These rows

@@ -33,7 +33,7 @@
 #define RESULTS_LAYERS_IDLE_S (7 * 24 * 3600) /* for which those of a removed workload stay */
 #define RESULTS_IMAGES "images"
 #define RESULTS_SHARED "shared"
-#define RESULTS_RECEIVED "from another Pi"
+#define RESULTS_RECEIVED "received" /* from another Pi */
 #define RESULTS_CACHE_BYTES (UINT64_C(1) << 30)
 
 struct result_info {

@@ -57,13 +57,13 @@ static void share_network(struct compose *c, const struct entry *mode, const cha
 
 static void remove_network(struct compose *c, const struct entry *mode)
 {
-    static const char name[] = "the network mode none";
+    static const char protection[] = "the network mode none";
 
     if (entry_first(entry_get(c->current->entry, "ports")) != NULL) {
         refuse_isolation(c, mode, "both ports and the network mode none");
         return;
     }
-    sandbox_restrict(c, mode, name, "internal", json_true());
+    sandbox_restrict(c, mode, protection, "internal", json_true());
     if (json_object_get(compose_object(c->current->spec, "container"), "internal") != NULL)
         (void)json_object_set_new(compose_object(c->current->spec, "container"), "networks",
                                   json_pack("[s]", CONTAINER_NO_NETWORK));
