@@ -395,7 +395,7 @@ services:
             return self.plan_one(lines, **request).get("page")
 
         self.assertIsNone(find("ports: ['8080:80']"))
-        self.assertEqual(find("ports: ['81:80', '53:53', '3000:3000', '127.0.0.1:9000:9000', 9001]"),
+        self.assertEqual(find("ports: ['81:80', '53:53', '3000:3000', '127.0.0.1:90:90', 9001]"),
                          {"port": "http", "otherPorts": ["3000"]})
         self.assertEqual(find("ports: ['7777:7777']"), {"port": "http", "optional": True})
         self.assertEqual(find("ports: ['81:80']\n    healthcheck: {test: ok}"), {"port": "http"})

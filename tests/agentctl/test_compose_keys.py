@@ -86,7 +86,7 @@ class Keys(Case):
     def test_an_alias_that_would_lead_to_two_services_is_refused(self):
         def services(*lines):
             return "services:\n" + "".join(f"  {name}: {{image: x, {line}}}\n"
-                                           for name, line in zip("abcd", lines))
+                                           for name, line in zip("abcd", lines, strict=False))
 
         named = "networks: {%s: {aliases: [db]}%s}"
         networks = "networks: {x: {}, y: {}}"

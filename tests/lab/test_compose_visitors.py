@@ -19,14 +19,16 @@ printf 'HTTP/1.0 %s\\r\\nContent-Length: 3\\r\\n\\r\\nhub' "$answer"
 """
 COMPOSE = """
 services:
-  hub: {{image: "{image}", command: nc -ll -p 8123 -e /hub, ports: ["8124:8123"], stop_signal: KILL}}
+  hub: {{image: "{image}", command: nc -ll -p 8123 -e /hub, ports: ["8124:8123"],
+    stop_signal: KILL}}
 """
 # Before its setup, AdGuard Home listens only on its second port.
 FILTER = """
 services:
   dns:
     image: "{image}"
-    command: sh -c "nc -ll -p 3000 -e /page 3000 & until [ -e /tmp/set-up ]; do sleep 1; done; nc -ll -p 80 -e /page 80"
+    command: sh -c "nc -ll -p 3000 -e /page 3000 & until [ -e /tmp/set-up ]; do sleep 1; done;
+      nc -ll -p 80 -e /page 80"
     ports: ["81:80", "3000:3000"]
     stop_signal: KILL
 """
@@ -36,7 +38,8 @@ printf 'HTTP/1.0 200 OK\\r\\nContent-Length: %s\\r\\n\\r\\n%s' ${#1} "$1"
 """
 GAME = """
 services:
-  game: {{image: "{image}", command: nc -ll -p 7777 -e echo welcome, ports: ["7777:7777"], stop_signal: KILL}}
+  game: {{image: "{image}", command: nc -ll -p 7777 -e echo welcome, ports: ["7777:7777"],
+    stop_signal: KILL}}
 """
 
 

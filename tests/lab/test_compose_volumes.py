@@ -1,5 +1,5 @@
-"""docs/reference/compose.md, "Files" and "The order of stopping": no start, stop or push of a Compose
-file loses what a service has stored. The cases build on each other."""
+"""docs/reference/compose.md, "Files" and "The order of stopping": no start, stop or push of a
+Compose file loses what a service has stored. The cases build on each other."""
 
 import re
 
@@ -27,7 +27,8 @@ services:
   db: {{<<: *all, command: /service db 0}}
 volumes: {{notes: }}
 """
-IN_ORDER = [f"{name} {event}" for name in ("worker", "web", "db") for event in ("signalled", "ended")]
+IN_ORDER = [f"{name} {event}" for name in ("worker", "web", "db")
+            for event in ("signalled", "ended")]
 OWNED = """
 services:
   web:
