@@ -151,12 +151,14 @@ static bool is_open_at_home(const struct desired *desired, const char *app)
 /* Whether @w runs, and none of its ports has answered HTTP. */
 static bool has_no_page(const struct context *context, const struct desired_workload *w)
 {
-    bool may_lack_it = w != NULL && w->page != NULL && w->page->is_optional;
-    json_t *status = may_lack_it ? client_get(context, "/v1/status", NULL) : NULL;
     const json_t *item;
     bool lacks_it = false;
+    json_t *status;
     size_t i;
 
+    if (w == NULL || w->page == NULL || !w->page->is_optional)
+        return false;
+    status = client_get(context, "/v1/status", NULL);
     json_array_foreach(json_object_get(status, "apps"), i, item)
     {
         const json_t *instance = json_array_get(json_object_get(item, "instances"), 0);

@@ -168,7 +168,7 @@ int image_show(const struct context *context, const char *app_or_image)
     struct err err;
     int rc;
 
-    if (w != NULL && w->spec->image != NULL)
+    if (w != NULL && w->image != NULL && w->spec->image != NULL)
         query.workload = w;
     if (w != NULL && w->image != NULL && w->image->dockerfile != NULL)
         rc = err_set(&err, ERR_NOTFOUND,

@@ -37,20 +37,23 @@ static const char *read_name(struct compose *c, const struct entry *declared)
 static const char *find_usual_place(struct compose *c, const struct entry *declared,
                                     const char *name)
 {
-    const struct entry *first = entry_first(entry_get(c->top, "volumes"));
+    const char *first = NULL;
     const char *own = places_join(c, CONTAINER_VOLUMES, declared->key);
 
     if (places_is_deployed(c, own))
         return own;
-    for (const struct entry *other = first; other != NULL; other = other->next) {
+    for (const struct entry *other = entry_first(entry_get(c->top, "volumes")); other != NULL;
+         other = other->next) {
         const char *place = places_join(c, CONTAINER_VOLUMES, other->key);
 
-        if (strcmp(read_name(c, other), name) == 0 && places_is_deployed(c, place))
+        if (strcmp(read_name(c, other), name) != 0)
+            continue;
+        if (places_is_deployed(c, place))
             return place;
+        if (first == NULL)
+            first = place;
     }
-    while (strcmp(read_name(c, first), name) != 0)
-        first = first->next;
-    return places_join(c, CONTAINER_VOLUMES, first->key);
+    return first != NULL ? first : own;
 }
 
 /* Docker's local driver passes its options to mount(2). Returns whether they make a mount. */
