@@ -152,6 +152,7 @@ const char *one_off_find_obstacle(const struct work *work, const char *process)
 {
     const struct desired_workload *owner;
     const struct data_claim *claim;
+    const struct instance *instance;
     const struct peer *runner;
     char name[INSTANCE_MAX];
     uint32_t replica;
@@ -161,7 +162,9 @@ const char *one_off_find_obstacle(const struct work *work, const char *process)
     claim = data_find(work->data, name);
     if (work->shutdown.phase != SHUTDOWN_NONE)
         return "its node is shutting down";
-    if (data_is_held(work->data, name))
+    instance = instance_find(work, name);
+    if (data_is_held(work->data, name) ||
+        (instance != NULL && file_rollback_find_due(work, instance) != 0))
         return "its data folder is being moved, restored or copied";
     if (data_binds(work->data, claim, owner))
         return data_is_own(work->data, claim) ? NULL : "its data is now on another node";
@@ -189,6 +192,7 @@ bool one_off_take_event(struct work *work, enum node_event_type type,
     remove_process(work, event->instance);
     if (type == NODE_EXITED)
         return true;
+    file_rollback_note_command(work, process.folder);
     grown = realloc(work->one_offs, (work->one_off_count + 1) * sizeof *grown);
     if (grown == NULL) {
         work->outbox->no_memory = true;

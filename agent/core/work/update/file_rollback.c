@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/commit/app_releases.h"
+#include "agent/core/work/one_off.h"
 #include "agent/core/work/update/copy_before.h"
 #include "agent/desired/image/grants.h"
 #include "agent/desired/policy/policy.h"
@@ -118,7 +119,7 @@ static bool is_closed(const struct work *work, const struct instance *owner)
         if (runs_on && (has_clients(desired, w) || works_by_itself(desired, w)))
             return false;
     }
-    return true;
+    return !one_offs_use_folder(work, owner->name);
 }
 
 /* A copy that was under way when the folder was closed has an earlier time. */
@@ -155,7 +156,15 @@ void file_rollback_note_ready(const struct work *work, const struct instance *in
     effect_folder_name(instance->workload, instance->name, name);
     owner = instance_find(work, name);
     if (owner != NULL && owner->file_rollback.closed_at != 0 &&
-        has_clients(work->core->desired, instance->workload))
+        (instance->workload->cron || has_clients(work->core->desired, instance->workload)))
+        forget_update(owner);
+}
+
+void file_rollback_note_command(const struct work *work, const char *folder)
+{
+    struct instance *owner = instance_find(work, folder);
+
+    if (owner != NULL)
         forget_update(owner);
 }
 

@@ -3,7 +3,8 @@
  * that loses no write of a client:
  *
  * 1. The folder was copied after the last process that a client can reach had stopped.
- * 2. No such process has been ready since, and only a ready one gets requests.
+ * 2. No such process has been ready since, and only a ready one gets requests. Nor has a job or
+ *    a one-off command used the folder.
  * 3. The app has no data elsewhere that the new version may have converted too.
  *
  * The previous version then waits until agent/data/points has restored that copy. The facts are
@@ -35,6 +36,7 @@ bool file_rollback_has_new_image(const struct desired *desired, const struct ins
 /* Call when @owner has stopped for such an image, and has asked for a copy. */
 void file_rollback_note_closed(const struct work *work, struct instance *owner);
 void file_rollback_note_ready(const struct work *work, const struct instance *instance);
+void file_rollback_note_command(const struct work *work, const char *folder); /* it has started */
 
 /* The time of the copy that the folder of @owner is to get now, in Unix seconds; or 0. */
 int64_t file_rollback_find_due(const struct work *work, const struct instance *owner);
