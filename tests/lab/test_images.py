@@ -108,8 +108,9 @@ class Images(ImageTest):
             self.skipTest("this container has no cgroup controllers")
         self.shell("settings", "web", "set", "resources.limits.pids=20")
         idle = "tail -f /dev/null >/dev/null 2>&1"  # it ends with the command
-        said = self.sh("web", f"(for i in $(seq 30); do {idle} & done) 2>&1 | head -1")
-        self.assertIn("can't fork", said)
+        done = self.shell("run", "web", "sh", "-c", f"for i in $(seq 30); do {idle} & done",
+                          input="", check=False)
+        self.assertIn("can't fork", done.stderr)
 
     def test_5_files_outside_a_volume_survive_an_update_and_a_rollback(self) -> None:
         self.get("web", "/uploads/photo", "-X", "PUT", "-d", "me")

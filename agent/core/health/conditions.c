@@ -340,10 +340,10 @@ static const struct condition conditions[] = {
     {"NewerImage", "node", {"To take it, run {}.", {"agentctl image update --all"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_NEWER_IMAGE, .delay_s = 1800,
      .is_note = true},
+    /* An owner may keep PostgreSQL 16 for years, and all is good meanwhile. */
     {"NewerVersion", "node",
      {"Read that version's notes on upgrading. To see how to take it, run {}.", {"agentctl image check"}},
-     CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_NEWER_VERSION, .delay_s = 1800,
-     .is_note = true},
+     CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_NEWER_VERSION, .delay_s = 1800},
     {"ImageUpdated", "node", {"If it does not work as before, run {}.", {"agentctl rollback {name}"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_IMAGE_UPDATED, .delay_s = 0,
      .is_note = true},
