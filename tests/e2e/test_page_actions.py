@@ -34,6 +34,16 @@ class PageActions(PhoneTest):
             self.press(self.page.evaluate("document.querySelector('[name=confirmed]').textContent"))
         return self.finish()
 
+    def upload(self, file, *, replaces=False):
+        self.page.open(f"{ORIGIN}/apps/shop")
+        field = self.page.send("Runtime.evaluate", {
+            "expression": "document.querySelector('[type=file]')"})["result"]["objectId"]
+        self.page.send("DOM.setFileInputFiles", {"objectId": field, "files": [str(file)]})
+        self.page.until("document.querySelector('[data-action=upload]').checkValidity()", "no file")
+        if replaces:
+            self.page.evaluate("document.querySelector('[data-action=upload] .choice').click()")
+        self.press("Upload the file")
+
     def count_current_copies(self):
         return self.shell("data").stdout.count("up to date")
 
@@ -131,6 +141,25 @@ class PageActions(PhoneTest):
         self.assertNotIn("Take shop back", self.finish("bad"))
         self.look("failed")
 
+    def test_4_going_on_anyway(self):
+        self.inside("shop", "echo unsaved > ~/note")
+        points = self.flock.other(self.home()).state / "data/copies/shop.points"
+        away = points.rename(points.with_name("away"))
+        points.touch()  # so the other Pi cannot store the point for an undo
+        self.page.open(f"{ORIGIN}/apps/shop")
+        self.press("Undo the last restore")
+        self.finish("idle")
+        self.press("Undo the last restore")
+        self.assertIn("Go on with --force?", self.finish("bad"))
+        self.look("go-on-anyway")
+        self.assertEqual(self.inside("shop", "cat ~/note"), "unsaved")
+        self.press("Go on anyway")
+        self.assertNotIn("Go on anyway", self.finish())
+        self.assertEqual(self.inside("shop", "cat ~/note"), "a")
+        points.unlink()
+        away.rename(points)
+        self.inside("shop", "echo b > ~/note")
+
     def test_5_files(self):
         text, binary = "\n\ta </textarea> &amp; é\n", bytes(range(256)) * 2000
         upload = self.flock.folder / "up.bin"
@@ -158,12 +187,7 @@ class PageActions(PhoneTest):
         self.press("Replace the changed file with this text")
         self.finish()
         self.assertEqual(self.inside("shop", "echo .; cat ~/a*/c.conf; echo ."), f".\n{text}.")
-        self.page.open(f"{ORIGIN}/apps/shop")
-        field = self.page.send("Runtime.evaluate", {
-            "expression": "document.querySelector('[type=file]')"})["result"]["objectId"]
-        self.page.send("DOM.setFileInputFiles", {"objectId": field, "files": [str(upload)]})
-        self.page.until("document.querySelector('[data-action=upload]').checkValidity()", "no file")
-        self.press("Upload the file")
+        self.upload(upload)
         self.finish()
         for name, state, said in (("large", "bad", "at most 2 MiB"), ("dos", "ok", "edits only"),
                                   ("up.bin", "ok", "edits only")):
@@ -173,6 +197,19 @@ class PageActions(PhoneTest):
         self.assertEqual(bytes(self.page.evaluate(
             "fetch(document.querySelector('a[href*=download]').href).then((a) => a.arrayBuffer())"
             ".then((bytes) => [...new Uint8Array(bytes)])")), binary)
+
+    def test_5_only_the_checkbox_lets_an_upload_replace_a_file(self):
+        upload = self.flock.folder / "motto"
+        upload.write_text("new")
+        self.inside("shop", "echo old > ~/motto")
+        self.upload(upload)
+        self.assertIn("--force", self.finish("bad"))
+        self.look("upload-refused")
+        self.assertEqual(self.inside("shop", "cat ~/motto"), "old")
+        self.upload(upload, replaces=True)
+        self.finish()
+        self.assertEqual(self.inside("shop", "cat ~/motto"), "new")
+        self.assertEqual(self.inside("shop", "find ~/files-replaced -name motto | xargs cat"), "old")
 
     def test_6_one_button_brings_the_apps_back(self):
         lost = self.flock.other(self.home())
