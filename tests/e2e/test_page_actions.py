@@ -203,7 +203,7 @@ class PageActions(PhoneTest):
         upload.write_text("new")
         self.inside("shop", "echo old > ~/motto")
         self.upload(upload)
-        self.assertIn("--force", self.finish("bad"))
+        self.assertIn("tick the box", self.finish("bad"))
         self.look("upload-refused")
         self.assertEqual(self.inside("shop", "cat ~/motto"), "old")
         self.upload(upload, replaces=True)

@@ -147,6 +147,15 @@ static void put_override(struct html *html, const struct page_task *task)
     html_put(html, "<button name=\"%s\" value=\"yes\">Go on anyway</button></form>", field);
 }
 
+/* The file is not kept, so no button can repeat the upload. */
+static void put_upload_advice(struct html *html, const struct page_task *task)
+{
+    if (task->action->fields[0].type == ACTION_UPLOAD && task->output != NULL &&
+        action_find_override(task->line, task->output) != NULL)
+        html_raw(html, "<p>To replace the file, upload it again, and tick the box above the "
+                       "button.</p>");
+}
+
 /* A preview of all apps fails if one has no copy. The others can still come back. */
 static bool asks_now(const struct page_task *task)
 {
@@ -192,6 +201,8 @@ static void put_task(struct html *html, const struct page *page, const struct pa
             html_raw(html, "<p class=\"reason\">It goes on if you close this page.</p>");
         if (task->state == PAGE_TASK_FAILED && task->action->input == NULL)
             put_override(html, task);
+        else if (task->state == PAGE_TASK_FAILED)
+            put_upload_advice(html, task);
         html_raw(html, "<p data-key=\"back\">");
         put_way_back(html, page, task, "Back to");
         html_raw(html, "</p>");
