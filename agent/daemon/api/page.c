@@ -15,7 +15,7 @@
 #define CHANGED_MS 400   /* minimum time between updates of the status stream */
 #define TICK_MS 1000     /* one tick: open views are rendered this often */
 #define FIGURES_TICKS 60 /* between updates of a view in which only numbers changed */
-#define RETRY_MS 100     /* while the view of an app waits for its lists */
+#define RETRY_MS 20      /* while the view of an app waits for its lists */
 #define SAME_MS 30000    /* equal events of two nodes within this time are shown once */
 #define BEAT_TICKS 3 /* between heartbeats; app.js shows the agent as down if it misses several */
 

@@ -7,6 +7,8 @@
   const REOPEN_MS = 5000; // then another stream is tried so often
   const POLL_MS = 6000; // where all streams are taken, the page is fetched so often
   const RESEND_MS = 5000;
+  const EARLY_MS = 1000; // most actions have a result within this time,
+  const EARLY_POLL_MS = 50; // during which their view is fetched with this pause
   const $ = (id) => document.getElementById(id);
   // A view that depends on its reader has no stream. It says how often it is to be fetched; 0: never.
   const pollMs = () => Number($("page").dataset.poll);
@@ -232,6 +234,13 @@
     asked = 0;
   }
 
+  async function pollEarly(until) {
+    while (performance.now() < until && $("state")?.dataset.state === "busy") {
+      await new Promise((resolve) => setTimeout(resolve, EARLY_POLL_MS));
+      if (!asked) await poll();
+    }
+  }
+
   function watch() {
     const now = performance.now();
     if (document.hidden) return;
@@ -261,4 +270,5 @@
   said.now = Number($("age")?.dataset.now ?? 0);
   setInterval(watch, 500);
   watch();
+  pollEarly(performance.now() + EARLY_MS);
 })();
