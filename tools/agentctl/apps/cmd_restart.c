@@ -11,6 +11,8 @@
 
 #define WAIT_S 300 /* the default of --timeout for this command */
 #define POLL_MS 300
+#define QUICK_POLL_MS 40 /* at first, because many programs are ready within a moment */
+#define QUICK_POLLS 6
 #define IDLE_POLLS 30 /* after so many in which no restart is under way, a request was lost */
 
 struct restart {
@@ -214,6 +216,7 @@ static enum wait_state check_restarts(struct wait *wait, struct err *err)
     const struct restart *r = restarts->request;
     bool scheduled;
 
+    wait->interval_ms = wait->checks < QUICK_POLLS ? QUICK_POLL_MS : POLL_MS;
     json_decref(restarts->now);
     restarts->now = fetch_instances(r, &scheduled, err);
     if (restarts->now != NULL)
@@ -233,8 +236,7 @@ static int wait_for_restarts(const struct restart *r)
 {
     long wait_s = wait_timeout_s(r->context, WAIT_S);
     struct restarts restarts = {r, wait_s, .may_report = !r->context->quiet && !r->context->json};
-    struct wait wait = {r->context, &restarts, wait_deadline(wait_s * 1000LL),
-                        .interval_ms = POLL_MS};
+    struct wait wait = {r->context, &restarts, .end = wait_deadline(wait_s * 1000LL)};
     int status = 0;
 
     if (json_array_size(r->instances) > 0 && wait_until(&wait, check_restarts, NULL) != ERR_NONE)
