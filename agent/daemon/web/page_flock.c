@@ -106,8 +106,8 @@ static void put_node(struct html *html, const struct page *page, const struct st
     html_raw(html, "</td><td role=\"cell\" data-label=\"Started\">");
     html_time(html, page->status->now, n->facts.started, "unknown");
     html_put(html,
-             "</td><td role=\"cell\" data-label=\"Machine\">%u CPU%s, %u MiB"
-             "<span class=\"quiet\"> · %s</span></td></tr>\n",
+             "</td><td role=\"cell\" data-label=\"Machine\">%u CPU%s, %u MiB, "
+             "<span class=\"quiet\">Covey %s</span></td></tr>\n",
              (unsigned)n->facts.cpus, n->facts.cpus == 1 ? "" : "s", (unsigned)n->facts.memory_mib,
              n->version);
 }

@@ -48,6 +48,14 @@ bool page_route_url(const struct status *status, const json_t *route, char url[P
     return true;
 }
 
+static bool has_port_route(const json_t *routes)
+{
+    for (size_t i = 0; i < json_array_size(routes); i++)
+        if (page_json_text(json_array_get(routes, i), "at")[0] == '*')
+            return true;
+    return false;
+}
+
 static void put_endpoints(struct html *html, const json_t *route)
 {
     const json_t *endpoints = json_object_get(route, "endpoints");
@@ -122,7 +130,7 @@ void page_proxy(struct html *html, const struct page *page)
         json_array_foreach(items, i, route) if (json_is_true(json_object_get(route, "off")) ==
                                                 (off == 1)) put_route(html, page->status, route);
     html_put(html,
-             "</tbody></table><p class=\"quiet\">*:5000 is port 5000 of every virtual IP. Requests "
-             "are counted on %s.</p></section>\n",
+             "</tbody></table><p class=\"quiet\">%sRequests are counted on %s.</p></section>\n",
+             has_port_route(items) ? "*:5000 is port 5000 of every virtual IP. " : "",
              page_json_text(page->routes, "node"));
 }
