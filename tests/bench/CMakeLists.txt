@@ -39,6 +39,8 @@ add_test(NAME bench.data_delay
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --delay --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.deploy_dockerfile
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy --dockerfile --smoke --build ${CMAKE_BINARY_DIR})
+add_test(NAME bench.edge_page
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/edge --page --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.images_layers
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/images --layers --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.images_files
@@ -46,7 +48,7 @@ add_test(NAME bench.images_files
 add_test(NAME bench.pair_return
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/pair --return --smoke --build ${CMAKE_BINARY_DIR})
 set_tests_properties(bench.data_current bench.data_disk bench.data_delay bench.data_points bench.data_archive bench.pair_return
-                     bench.data_upgrade bench.deploy_dockerfile bench.images_files bench.images_layers
+                     bench.data_upgrade bench.deploy_dockerfile bench.edge_page bench.images_files bench.images_layers
                      PROPERTIES LABELS bench TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME bench.json_readers COMMAND json-readers)
 set_tests_properties(bench.json_readers PROPERTIES LABELS bench TIMEOUT 120)

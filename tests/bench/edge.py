@@ -22,6 +22,7 @@ sys.path.insert(0, str(ROOT / "tests/lab"))
 import edge_faults  # noqa: E402
 import edge_https  # noqa: E402
 import edge_page  # noqa: E402
+import edge_page_actions  # noqa: E402
 import edge_policies  # noqa: E402
 import edge_sign_in  # noqa: E402
 import flock as lab  # noqa: E402  (it lies beside the lab tests)
@@ -307,12 +308,16 @@ def main() -> int:
     parser.add_argument("--https", action="store_true")
     parser.add_argument("--sign-in", action="store_true")
     parser.add_argument("--policies", action="store_true")
+    parser.add_argument("--page", action="store_true")
     parser.add_argument("--json")
     parser.add_argument("--build", required=True)
     options = parse_options(parser)
     lab.programs = lab.for_every_user(Path(options.build, "bin").resolve())
     sys.argv[0] = "edge"
     report = Report("edge", ROOT)
+    if options.page:
+        edge_page_actions.measure(1 if SMOKE else 5 if options.quick else 25, report)
+        return report.end("peer", options.json)
     if options.policies:
         edge_policies.measure(1 if SMOKE else 2 if options.quick else 6, wrk, report)
         return report.end("without", options.json)
