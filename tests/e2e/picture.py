@@ -2,8 +2,9 @@
 
     /usr/bin/python3 tests/e2e/picture.py
 
-starts the demo with the programs of build/release, lets it collect four minutes of history, writes
-docs/guides/status-page.png for the README and stops the demo. Like the demo, it needs root or sudo.
+starts the demo with the programs of build/release, lets it collect four minutes of history, signs
+in, writes an app's view to docs/guides/status-page.png for the README, and stops the demo. Like the
+demo, it needs root or sudo.
 
     /usr/bin/python3 tests/e2e/picture.py URL FOLDER
 
@@ -37,6 +38,16 @@ def all_sizes(browser, url, folder):
             take(browser, url, f"{folder}/{name}-{colours}.png", size, dark=colours == "dark")
 
 
+def sign_in(page, app):
+    """Ends in the view of @app."""
+    link = subprocess.check_output([*DEMO, "ssh", "covey@pi1.local", "page", app, "-q"], text=True)
+    page.open(link.strip())
+    page.evaluate("document.querySelector('[name=name]').value = 'Laptop';"
+                  "document.querySelector('button.primary').click()")
+    page.until(f"location.pathname === '/apps/{app}' && document.readyState === 'complete'",
+               "the app's view")
+
+
 def readme(browser):
     path = ROOT / "docs/guides/status-page.png"
     demo = subprocess.Popen([*DEMO, "--build", "build/release", "--port", str(PORT)], cwd=ROOT)
@@ -45,9 +56,15 @@ def readme(browser):
             sys.exit(f"the demo exited early with code {demo.wait(HISTORY_S)}: see above")
         except subprocess.TimeoutExpired:
             pass
+        # The demo begins with a warning that this version is available.
+        subprocess.run([*DEMO, "ssh", "covey@pi1.local", "image", "update", "hello", ":2"],
+                       check=True)
         subprocess.run([*DEMO, "ctl", "pi1", "--timeout", "60", "wait", "members=2", "healthy"],
                        check=True)
-        take(browser, f"http://127.0.0.1:{PORT}/", path, SIZES["tablet"])
+        page = Page(browser, *SIZES["tablet"])
+        sign_in(page, "notes")
+        page.until("!document.body.innerText.includes('measuring')", "the use of the CPU")
+        page.picture(path)
         print(f"wrote {path}")
     finally:
         if demo.poll() is None:
