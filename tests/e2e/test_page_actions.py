@@ -209,7 +209,7 @@ class PageActions(PhoneTest):
         self.upload(upload, replaces=True)
         self.finish()
         self.assertEqual(self.inside("shop", "cat ~/motto"), "new")
-        self.assertEqual(self.inside("shop", "find ~/files-replaced -name motto | xargs cat"), "old")
+        self.assertEqual(self.inside("shop", "cat $(find ~/files-replaced -name motto)"), "old")
 
     def test_6_one_button_brings_the_apps_back(self):
         lost = self.flock.other(self.home())
