@@ -97,12 +97,12 @@ static void describe_refusal(const struct process *process, struct problem *prob
                          name, probe->origin, probe->path);
     } else if (status == 400 && process->judge->image != NULL && !probe->hides_client) {
         problem_describe(problem, "%s answers with status 400. Allow its host name", name);
-        advice_set(&problem->next, ", or if it refuses X-Forwarded-For: {}");
+        advice_set(&problem->next, "Or if it refuses X-Forwarded-For: {}");
         advice_add_command(&problem->next, "agentctl settings %s set hideHomeClients=true",
                            process->judge->app);
     } else if (has_check) {
         problem_describe(problem, "%s answers %s with status %u", name, probe->path, status);
-        advice_set(&problem->next, ". If that is no page: {}");
+        advice_set(&problem->next, "If that is no page: {}");
         advice_add_command(&problem->next, "agentctl settings %s set page.path=/PATH",
                            process->judge->app);
     } else if (status < 500) {
