@@ -6,8 +6,8 @@
 #include "proto/base/filler.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/lib/app_workloads.h"
-#include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/lib/suggest.h"
+#include "tools/agentctl/lib/wait.h"
 
 #define WAIT_S 300 /* the default of --timeout for this command */
 #define POLL_MS 300
@@ -185,7 +185,7 @@ static bool report_crash(const struct restart *r, const json_t *now, long wait_s
                 "%s on %s has failed, and will be started again: %s. See agentctl logs -p %s\n"
                 "Waiting up to %ld s for it to be ready%s.\n",
                 name, member_string(instance, "node"), member_string(instance, "reason"), name,
-                wait_s, getenv(DEVICE_VARIABLE) == NULL ? "; Ctrl-C ends only the wait" : "");
+                wait_s, suggest_unless_page("; Ctrl-C ends only the wait"));
         return true;
     }
     return false;

@@ -1,7 +1,6 @@
 /* Starts a data operation on an agent and shows its progress. The operation does not depend on
  * agentctl: it goes on if agentctl is killed or its ssh connection is lost. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -188,7 +187,7 @@ static bool report_crash(const struct answer_instance *instance, long wait_s)
             "To read its last output, run: agentctl logs -p %s\n"
             "Its data is in place. Waiting up to %ld s for it to be ready%s.\n",
             instance->name, instance->reason, instance->name, wait_s,
-            getenv(DEVICE_VARIABLE) == NULL ? "; Ctrl-C ends only the wait" : "");
+            suggest_unless_page("; Ctrl-C ends only the wait"));
     return true;
 }
 

@@ -15,3 +15,8 @@ const char *suggest_program(void)
     snprintf(login, sizeof login, "ssh covey@%s.local", node);
     return login;
 }
+
+const char *suggest_unless_page(const char *words)
+{
+    return getenv(DEVICE_VARIABLE) == NULL ? words : "";
+}

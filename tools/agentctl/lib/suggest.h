@@ -11,4 +11,7 @@
 /* "ssh covey@pi2.local" or "agentctl". Use it only for the commands that the login has. */
 const char *suggest_program(void);
 
+/* @words, or "" for a command of the page, whose reader has no terminal. */
+const char *suggest_unless_page(const char *words);
+
 #endif

@@ -1,6 +1,5 @@
 /* Waits until an app runs on its restored data, and names an earlier point if it does not. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "tools/agentctl/apps/change/apps.h"
@@ -126,7 +125,7 @@ static int await_ready(const struct context *context, struct start *start)
 
     if (!context->quiet)
         fprintf(stderr, "Waiting until %s is ready%s\n", start->app,
-                getenv(DEVICE_VARIABLE) == NULL ? ". Ctrl-C ends only the waiting" : "");
+                suggest_unless_page(". Ctrl-C ends only the waiting"));
     if (wait_until(&wait, check_app, &err) != ERR_NONE)
         return fail(&err);
     if (!context->quiet)

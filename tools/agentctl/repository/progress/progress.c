@@ -1,7 +1,6 @@
 /* What git push shows after the commit was accepted: each change of its instances, and the outcome.
  * It only reads the commit's record and the status, so ending it changes nothing. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -544,7 +543,7 @@ static enum verdict follow_push(struct progress *p, const char *commit, long sec
     p->start = p->printed_at = p->held_at = os_clock_now();
     snprintf(p->commit, sizeof p->commit, "%s", commit);
     fprintf(stderr, VERDICT_PREFIX "waiting for its health check%s\n",
-            getenv(DEVICE_VARIABLE) == NULL ? ". Ctrl-C ends only the waiting" : "");
+            suggest_unless_page(". Ctrl-C ends only the waiting"));
     follow(p, seconds);
     json_decref(p->last_status);
     json_decref(p->record);
