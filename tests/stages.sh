@@ -3,7 +3,8 @@
 # because a compiler beside a lab test delays its real timers.
 
 # What --ci adds to the default run. The list does not depend on what has changed.
-CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build.13,lintian.13,links} lab.previous_release lab.apps)
+CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build.13,lintian.13,links} lab.previous_release lab.apps
+    unit.agentctl_compose_random)
 # The short lab tests that meet the kernel's interfaces, times and files' sizes. --all has the others.
 CI_ON_32_BITS=(lab.{safe_app,once,vip,privileges,logs,store,released,data_transfer,current_transfer}
     lab.images_word_size shim.{life,kill,log,sandbox,hook,overlay})
