@@ -13,7 +13,7 @@ import subprocess
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 ROOT = Path(__file__).resolve().parents[1]
 API = ROOT / "agent/daemon/api"
@@ -39,22 +39,46 @@ FORMATS = {
     "address": "the IPv4 address of a host, such as 192.168.1.210",
     "network": "an IPv4 network such as 192.168.1.0/24, or one address",
     "time zone": "a time zone's name, such as Europe/Berlin",
+    "host name": "a host name in lower case, such as grafana.local",
+    "node address": "the address of a host, with a port if it is not 8801, such as "
+                    "192.168.1.10:8801",
+    "file path": "a relative path without .., such as conf/app.ini",
+    "source path": "a name or a relative path of at most 200 bytes, without ..",
+    "pattern": "a name or a path such as *.pyc or tmp/cache, of at most 63 characters, without "
+               "spaces, ** or a final /",
+    "package": "the name of a Debian package without a version, such as mosquitto",
+    "app": 'the name of an app, or "*" for every app',
+    "URL": "a URL that begins with https:// or http://",
+    "cores": "cores, such as 500m or 0.5",
+    "grant": "NET_ADMIN, NET_RAW, tun, bypassVpn, hostNetwork, unprivileged, or a path below /run "
+             "or /etc that is not Covey's",
 }
+# The beginnings of formats that add nothing to the descriptions of their fields.
+EVIDENT_FORMATS = (
+    "a folder on a disk", "a mail address", "the https:// URL of an ACME", "the UUID of",
+    "the name of a system user", "the name of a workload, or Kind", "a whole number from -1000",
+    "a Linux capability", "the name or the number of a group", "64 hexadecimal digits",
+    "USER or USER:GROUP", "a domain or an option", "the name of an HTTP header", "a k3s component",
+    "base64", "the name of a network interface", "the name of a branch")
+# Objects that only group their fields, and so need no row.
+GROUPS = {"metadata", "spec", "sync", "defaults", "certificates", "resources", "securityContext",
+          "capabilities", "seccompProfile", "lifecycle", "logs", "updateStrategy", "networkPolicy",
+          "secretRef", "web", "repository"}
 COMMAND_LINE = re.compile(r"^  (?!help )(\S+)", re.M)
-OPTION_NAME = re.compile(r"^  (?:-\w, )?(--[a-z][a-z0-9-]*)", re.M)
+OPTIONAL_OPTION = re.compile(r" \[(?:-|OPTION)[^\[\]]*(?:\[[^\[\]]*\][^\[\]]*)*\](?:\.\.\.)?")
 
 MANIFESTS = """\
-These are the kinds that Covey reads from `cluster.yaml` and from the YAML files in `apps/`.
-`agentctl explain KIND.FIELD` prints the same descriptions, and `agentctl validate` checks a
-repository. `[]` marks the entries of a list. A required field of an optional object is required
-only if the object is present. A type in italics is a string with one of [these formats](#formats).
-See also the [limits](limits.md)."""
+Covey reads these kinds from `cluster.yaml` and from the YAML files in `apps/`.
+`agentctl explain KIND.FIELD` describes a field, and `agentctl validate` checks a repository.
+`[]` marks the entries of a list. A required field of an optional object is required only if the
+object is present. A range is of integers, and a type in italics is a string with one of
+[these formats](#formats)."""
 
 CONFIG = """\
 `/etc/covey/agent.yaml` configures one node, and is not part of the Git repository. Every top-level
-key is optional. After a change, run `sudo systemctl restart agentd`. The comments in
-[the default file](../../provisioning/agent.yaml) explain the keys further, with examples.
-A type in italics is a string with one of [these formats](manifests.md#formats)."""
+key is optional. After a change, run `sudo systemctl restart agentd`.
+[The default file](../../provisioning/agent.yaml) has examples. The types are those of
+[manifests](manifests.md#formats)."""
 
 COMMANDS = """\
 Each command explains its arguments and options, with examples: type `agentctl help COMMAND` on a
@@ -69,27 +93,41 @@ curl --unix-socket /run/covey/agent.sock http://localhost/v1/status
 ```"""
 
 PORT = """\
-Every node serves the status page on this port (`web.listen` in [agent.yaml](agent-yaml.md)),
-to [the home network](access.md#private-names-and-strangers) and without authentication.
-Everything but the webhook is read-only. The `Host` header must be a name or
-an IP of the node, or be listed in `web.hosts`."""
+Every node serves this port to [the home network](access.md#private-names-and-strangers), without
+authentication. Everything but the webhook is read-only. The `Host` header must be a name or an IP
+of the node, or be in `web.hosts` of [agent.yaml](agent-yaml.md)."""
 
 METRICS = """\
-Every node exports these at `http://NODE:8800/metrics`. A metric is absent while the node has no
-value for it. `covey_door_*` describes the reverse proxy. [Monitoring](../guides/monitoring.md)
-shows how to collect the metrics."""
+Every node exports these at `http://NODE:8800/metrics`, for [monitoring](../guides/monitoring.md).
+A metric is absent while the node has no value for it. Names that end in `_total` are counters, and
+the others are gauges unless the row says otherwise. `covey_door_*` describes the reverse proxy."""
 
 COMPOSE_KEYS = """\
-Each key of the Compose specification has one of three verdicts, which also holds for the keys
-below it that have no row. `*` is any name. Keys that begin with `x-` are passed over, and any
-other key is refused. [Compose files](compose.md) has the rules.
+Covey [honours](#honoured), [passes over](#passed-over) or [refuses](#refused) each key of the
+Compose specification. A verdict also holds for the keys below that are not listed. `*` is any name,
+and `/` marks a key of the file's top level; the others are a service's. Keys that begin with `x-`
+are passed over, and those that the specification lacks are refused."""
 
-| Verdict | The push |
-|---|---|
-| honoured | gives the service what the key says, or refuses a value with its line |
-| passed over | lists the key, which cannot change what the app does |
-| refused | fails with the line, unless that is empty. If the row says "Without `NAME`", \
-[`source.without=NAME`](compose.md#running-without-a-line) leaves the key out |"""
+# For each verdict of specification.c: its heading, what it means, and the title of its column.
+VERDICTS = {
+    "HONOURED": ("Honoured", "The service gets what the key says, or the push refuses the value.",
+                 "In Covey"),
+    "PASSED_OVER": ("Passed over", "These cannot change what the app does. The push lists them.",
+                    "Why"),
+    "REFUSED": ("Refused", "The push fails unless the value is empty. For most keys it prints the "
+                "setting that [leaves the key out](compose.md#running-without-a-line), and what "
+                "the app then lacks.", "Why"),
+}
+
+
+class ComposeKey(NamedTuple):
+    """A row of specification.c. Its texts are Markdown."""
+    is_of_service: bool
+    path: str
+    verdict: str
+    text: str
+    exceptions: str  # the values that are accepted although the key is refused, with commas
+    cost: str  # of leaving the key out by source.without; empty if that is not possible
 
 
 def run(program: Path, *arguments: str) -> str:
@@ -128,12 +166,11 @@ def field_type(field: Field) -> str:
         return ", ".join(f"`{value}`" for value in values if value is not None)
     kind = schema["type"] if isinstance(schema["type"], str) else schema["type"][0]
     if kind == "integer":
-        return f"integer, {schema['minimum']} to {schema['maximum']}"
+        return f"{schema['minimum']} to {schema['maximum']}"
     if kind == "array":
-        entries = "objects" if field["fields"] else strings
-        return f"list of {entries}, at most {schema['maxItems']}"
+        return f"up to {schema['maxItems']} {'objects' if field['fields'] else strings}"
     if "maxProperties" in schema:
-        return f"map of {strings}, at most {schema['maxProperties']}"
+        return f"map of up to {schema['maxProperties']} {strings}"
     return strings if name else str(kind)
 
 
@@ -153,17 +190,21 @@ def field_rows(fields: list[Field], parent: str, defaults: dict[str, str],
         if described and (field["required"] or (value and value != described)):
             description = field["help"]  # it says more than the column does
         description = description.rstrip(".") + "."
-        if "format" in field and not format_name(field):
+        has_own_format = "format" in field and not format_name(field)
+        if has_own_format and not field["format"].startswith(EVIDENT_FORMATS):
             description += f" Format: {field['format']}."
-        same = next((other for other, inner in listed.items() if inner == field["fields"]), None)
-        if same:
-            description += f" It has the same fields as `{same}`."
-        yield [f"`{path}`", field_type(field), default, description]
-        if not same:
-            if len(field["fields"]) > 1:
-                listed[path] = field["fields"]
-            yield from field_rows(field["fields"], path + ("[]." if "items" in schema else "."),
-                                  defaults, listed)
+        inner = field["fields"]
+        if same := next((other for other, theirs in listed.items() if theirs == inner), None):
+            yield [f"`{path}`", f"like `{same}`", default, description]
+        elif [only["name"] for only in inner] == ["command"]:
+            yield [f"`{path}.command`", field_type(inner[0]), default, description]
+        else:
+            if not (inner and field["name"] in GROUPS):
+                yield [f"`{path}`", field_type(field), default, description]
+            if len(inner) > 1:
+                listed[path] = inner
+            yield from field_rows(inner, path + ("[]." if "items" in schema else "."), defaults,
+                                  listed)
 
 
 def manifests(kinds: list[Field]) -> list[str]:
@@ -195,22 +236,20 @@ def agent_yaml(fields: list[Field]) -> list[str]:
 
 
 def command_row(text: str) -> list[str]:
-    """From a command's help: its usage, its summary, and the options that the usage leaves out."""
+    """From a command's help: its usage without the optional options, and its summary."""
     usage, summary, *_ = text.strip().split("\n\n")
-    usage = " ".join(usage.split()[2:])
-    options = [f"`{option}`" for option in OPTION_NAME.findall(text)
-               if not re.search(rf"{option}(?![\w-])", usage)]
-    return [f"`{usage}`", summary[0].upper() + summary[1:], ", ".join(options)]
+    usage = OPTIONAL_OPTION.sub("", " ".join(usage.split()[2:]))
+    return [f"`{usage}`", summary[0].upper() + summary[1:]]
 
 
 def commands(agentctl: Path) -> list[str]:
-    groups, found, rest = run(agentctl, "help", "--all").partition("\noptions:\n")
+    groups, _, rest = run(agentctl, "help", "--all").partition("\noptions:\n")
     if "status" not in COMMAND_LINE.findall(groups):
         sys.exit("the list of commands was not found in the output of agentctl help --all")
-    parts = [COMMANDS, block(found + rest)]
+    parts = [COMMANDS, block(re.sub(r"examples:\n(?:.+\n)+\n", "", rest))]
     for heading, body in re.findall(r"^(\S.*):\n((?:  .*\n)+)", groups, re.M):
         rows = (command_row(run(agentctl, "help", name)) for name in COMMAND_LINE.findall(body))
-        parts += [f"## {heading}", table(("Command", "What it does", "Further options"), rows)]
+        parts += [f"## {heading}", table(("Command", "What it does"), rows)]
     return parts
 
 
@@ -220,7 +259,8 @@ def control_routes() -> Iterator[list[str]]:
     for description, method, path in sorted(rows, key=lambda row: (row[2], row[1])):
         if not description:
             sys.exit(f"{API}/api.c: describe {method} {path} in a one-line comment above its row")
-        yield [f"`{method} {path}`", description]
+        if not description.startswith("Internal"):
+            yield [f"`{method} {path}`", description]
 
 
 def page_routes() -> Iterator[list[str]]:
@@ -232,10 +272,10 @@ def page_routes() -> Iterator[list[str]]:
     if served != described:
         sys.exit(f"{API}/page.c: the comment above api_page must describe exactly the paths that "
                  f"are served; they differ in {', '.join(sorted(served ^ described))}")
-    views = re.findall(r'\{"(/\w*)", "([^"]+)", \w+\}',
+    views = re.findall(r'\{"(/\w*)", "[^"]+", \w+\}',
                        (ROOT / "agent/daemon/web/page.c").read_text("utf-8"))
-    yield from ([f"`GET {path}`", f"The status page: {title}."]
-                for path, title in views if path not in described)
+    yield ["`GET` " + ", ".join(f"`{path}`" for path in views if path not in described),
+           "The views of the status page."]
     yield from ([f"`{method} {path}`", description] for method, path, description in rows)
 
 
@@ -254,34 +294,45 @@ def metrics() -> list[str]:
         rest = re.match(rf",\s*((?:{LITERAL}\s*)+)", source[match.end():])
         if rest is None:
             sys.exit(f"{API}: no help text follows the name of the metric {name}")
-        kind = "histogram" if histogram else "counter" if name.endswith("_total") else "gauge"
-        rows.append([f"`{name}`", kind, "".join(re.findall(LITERAL, rest[1])).replace('\\"', '"')])
-    return [METRICS, table(("Metric", "Type", "Description"), sorted(rows))]
+        text = "".join(re.findall(LITERAL, rest[1])).replace('\\"', '"')
+        rows.append([f"`{name}`", f"{text} A histogram." if histogram else text])
+    return [METRICS, table(("Metric", "Description"), sorted(rows))]
 
 
-def compose_rows(source: str, name: str) -> Iterator[list[str]]:
-    """The rows of one table of specification.c. Their texts are Markdown."""
-    words = {"HONOURED": "honoured", "PASSED_OVER": "passed over", "REFUSED": "refused"}
-    body = source.partition(f"{name}[] = {{")[2].partition("{.path = NULL}")[0]
+def read_compose_keys() -> Iterator[ComposeKey]:
+    source = (ROOT / "tools/agentctl/generate/compose/specification.c").read_text("utf-8")
     row = rf'\{{"(\S+)",\s*KEY_(\w+),((?:{LITERAL}|[^"}}])*)'
-    for path, verdict, rest, _ in re.findall(row, body):
-        members = {member: "".join(re.findall(LITERAL, texts)).replace('\\"', "`")
-                   for member, texts, _ in re.findall(rf"\.(\w+) =\s*((?:{LITERAL}\s*)+)", rest)}
-        said, text = words[verdict], members["text"]
-        if "except" in members:
-            said += ", except " + ", ".join(f"`{value}`" for value in members["except"].split(","))
-        if "cost" in members:
-            text += f". Without `{path.replace('.*', '')}`, {members['cost']}"
-        if text not in ("", "only as below"):
-            yield [f"`{path}`", said, text]
+    for name in "top", "service":
+        body = source.partition(f"specification_{name}[] = {{")[2].partition("{.path = NULL}")[0]
+        for path, verdict, rest, _ in re.findall(row, body):
+            found = re.findall(rf"\.(\w+) =\s*((?:{LITERAL}\s*)+)", rest)
+            members = {member: "".join(re.findall(LITERAL, texts)).replace('\\"', "`")
+                       for member, texts, _ in found}
+            if members["text"] not in ("", "only as below"):
+                yield ComposeKey(name == "service", path, verdict, members["text"],
+                                 members.get("except", ""), members.get("cost", ""))
+
+
+def compose_rows(keys: list[ComposeKey]) -> Iterator[str]:
+    """One row for all keys with one text. A key that adds nothing to its parent is left out."""
+    texts = {(key.is_of_service, key.path): key.text for key in keys}
+    names: dict[str, list[str]] = {}
+    for key in keys:
+        parent = texts.get((key.is_of_service, key.path.rpartition(".")[0].removesuffix(".*")))
+        if parent and key.text in (parent, "as with Docker"):
+            continue
+        name = f"`{'' if key.is_of_service else '/'}{key.path}`"
+        if key.exceptions:
+            name += " (except " + ", ".join(f"`{word}`" for word in key.exceptions.split(",")) + ")"
+        names.setdefault(key.text, []).append(name)
+    return (f"| {', '.join(group)} | {text} |" for text, group in names.items())
 
 
 def compose_keys() -> list[str]:
-    source = (ROOT / "tools/agentctl/generate/compose/specification.c").read_text("utf-8")
     parts = [COMPOSE_KEYS]
-    for heading, name in ("The top level", "top"), ("A service", "service"):
-        rows = (f"| {' | '.join(row)} |" for row in compose_rows(source, f"specification_{name}"))
-        parts += [f"## {heading}", "\n".join([table(("Key", "Verdict", "In Covey"), []), *rows])]
+    for verdict, (heading, meaning, column) in VERDICTS.items():
+        rows = compose_rows([key for key in read_compose_keys() if key.verdict == verdict])
+        parts += [f"## {heading}", meaning, "\n".join([table(("Keys", column), []), *rows])]
     return parts
 
 

@@ -10,7 +10,9 @@ from pathlib import Path
 import test_compose
 from test_compose import Case, ask, list_mounts
 
-REFERENCE = Path(__file__).resolve().parents[2] / "docs/reference/compose-keys.md"
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools"))
+from reference import read_compose_keys
+
 LISTS = {"include", "volumes", "ports", "secrets", "configs", "devices", "env_file"}
 # What a map needs beside the key that is tried.
 COMPLETE = {"volumes": {"type": "volume", "target": "/v"}, "ports": {"target": 1},
@@ -21,11 +23,9 @@ def one(keys, rest=""):
     return f"services:\n  a:\n    image: x\n    {keys}\n{rest}"
 
 
-def list_rows(verdict):
-    """(whether it is a service's, path, text) from the generated page."""
-    top, service = REFERENCE.read_text().split("## A service")
-    return [(part is service, *row) for part in (top, service)
-            for row in re.findall(rf"^\| `(\S+)` \| {verdict}[^|]*\| (.*) \|$", part, re.M)]
+def list_keys(verdict):
+    """As the manual's page has them."""
+    return [key for key in read_compose_keys() if key.verdict == verdict]
 
 
 def nest(path, value, is_of_service):
@@ -48,27 +48,28 @@ def find_line(text, word):
 
 class Keys(Case):
     def test_each_refused_key_has_its_line_and_its_remedy(self):
-        rows = list_rows("refused")
+        rows = list_keys("REFUSED")
         self.assertGreater(len(rows), 50)
-        for is_of_service, path, text in rows:
+        for is_of_service, path, *_, cost in rows:
             with self.subTest(path):
                 value = "off" if path.endswith(("enable_ipv4", "name_alias")) else "odd"
                 compose, request = nest(path, value, is_of_service), {"variables": {"S": "1"}}
                 said = self.refuse(compose, **request)
                 self.assertIn(f"compose.yaml:{find_line(compose, json.dumps(value))}: ", said)
-                if name := re.search(r"Without `(\S+)`", text):
-                    self.assertIn(f'set "source.without={name[1]}"\n  without {name[1]}, ', said)
-                    self.plan(compose, source=f"without: {name[1]}", **request)
-                    self.assertIn(f"leaves out {name[1]}, so ", self.answer["notes"])
+                if cost:
+                    name = path.replace(".*", "")
+                    self.assertIn(f'set "source.without={name}"\n  without {name}, ', said)
+                    self.plan(compose, source=f"without: {name}", **request)
+                    self.assertIn(f"leaves out {name}, so ", self.answer["notes"])
 
     def test_each_key_that_is_passed_over_is_listed(self):
-        for is_of_service, path, _ in list_rows("passed over")[1:]:  # the first is "version"
+        for is_of_service, path, *_ in list_keys("PASSED_OVER")[1:]:  # the first is "version"
             with self.subTest(path):
                 self.plan(nest(path, "1", is_of_service), variables={"S": "1"}, source="{}")
                 self.assertIn(f"no effect here: {path.replace('.*', '')}\n", self.answer["notes"])
 
     def test_an_unknown_key_is_refused_at_every_depth(self):
-        for is_of_service, path, _ in list_rows(""):
+        for is_of_service, path, *_ in read_compose_keys():
             parent = path.rpartition(".")[0]
             if parent and not path.endswith("*") and "driver_opts" not in parent:
                 compose = nest(f"{parent}.odd", "1", is_of_service)
