@@ -1,4 +1,4 @@
-/* A set of two voters, {0,1}, grows to {0,1,2} (rule 20 of docs/design/last-pi.md). Any frame may be lost, and nodes
+/* A set of two voters, {0,1}, grows to {0,1,2} (rule 20 of docs/design/leases.md). Any frame may be lost, and nodes
  * adopt the new set at any time. The router's register serves one node at a time (G6), so it is modelled as a vote, R.
  * Agents restart, and node 1 may be revoked, after which it is switched off (G5) and the set becomes {0,2}.
  * With -DWITNESS node 2 only votes. What voters.pml says of time and steps holds here too. */

@@ -1,4 +1,4 @@
-/* A holder regains its lease after a stall (rule 19 of docs/design/last-pi.md). Two voters hear nothing of each
+/* A holder regains its lease after a stall (rule 19 of docs/design/leases.md). Two voters hear nothing of each
  * other; the gateway names the last writer, a write arrives up to D ticks late, and the gateway may forget. What
  * voters.pml says of time and steps holds here too: an agent is stopped by taking no step.
  *

@@ -119,7 +119,7 @@ static void store_voters(struct addresses *addresses, const struct voters_state 
         voters_enter(&addresses->adopted, &effect->voters);
 }
 
-/* ---- the joint stage: rule 20 of docs/design/last-pi.md ---- */
+/* ---- the joint stage: rule 20 of docs/design/leases.md ---- */
 
 static bool is_former_voter(const struct addresses *addresses, node_id node)
 {

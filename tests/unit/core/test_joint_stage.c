@@ -1,4 +1,4 @@
-/* The joint stage of a node that has restarted (rule 20 of docs/design/last-pi.md). */
+/* The joint stage of a node that has restarted (rule 20 of docs/design/leases.md). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
-/* The last Pi of a pair: stalls, the peer's return, and growth to three voters (rules 15, 16 and
- * 19 to 21 of docs/design/leases.md and last-pi.md). */
+/* The last Pi of a pair: stalls, the peer's return, and growth to three voters (rules 15, 16,
+ * 19 and 20 of docs/design/leases.md). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
