@@ -7,7 +7,7 @@ set(data ${CMAKE_INSTALL_DATADIR}/covey)
 
 install(TARGETS agentctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(TARGETS agentd agent-shim agent-seccomp agent-names agent-ship agent-k3s agent-kube agent-data agent-build
-        agent-cert agent-image RUNTIME DESTINATION ${own})
+        agent-cert agent-image agent-layers RUNTIME DESTINATION ${own})
 install(TARGETS query-limits.so LIBRARY DESTINATION ${own})
 foreach(script IN ITEMS reach report upgrade software shutdown wifi ssh-key from-source shell)
   install(PROGRAMS provisioning/others/${script}.sh DESTINATION ${own} RENAME agent-${script})

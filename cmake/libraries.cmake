@@ -9,4 +9,4 @@ list(FILTER msgpack_headers INCLUDE REGEX "^/")
 set_target_properties(PkgConfig::MSGPACK PROPERTIES INTERFACE_INCLUDE_DIRECTORIES
                                                    "${msgpack_headers}")
 covey_require(libuv libsodium sqlite3 yaml-0.1 jansson libmnl libmicrohttpd libcurl libcrypto
-              libseccomp avahi-client zlib)
+              libseccomp avahi-client zlib libarchive)

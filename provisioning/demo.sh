@@ -32,7 +32,7 @@ root=$(dirname "$here")
 # shellcheck source-path=SCRIPTDIR source=demo_checks.sh
 . "$here/demo_checks.sh"
 
-PROGRAMS=(agentd agentctl agent-shim agent-seccomp agent-names agent-ship agent-k3s agent-kube agent-data agent-build agent-image agent-cert query-limits.so alert-sender metrics-app rest-api batch-job log-generator "${MONITORING_PROGRAMS[@]}")
+PROGRAMS=(agentd agentctl agent-shim agent-seccomp agent-names agent-ship agent-k3s agent-kube agent-data agent-build agent-image agent-layers agent-cert query-limits.so alert-sender metrics-app rest-api batch-job log-generator "${MONITORING_PROGRAMS[@]}")
 
 usage() {
     cat <<'TEXT'

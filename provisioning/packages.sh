@@ -17,7 +17,7 @@ packages_of() {
         echo gcc libc6-dev cmake ninja-build pkgconf libuv1-dev "libmsgpack-c-dev|libmsgpack-dev" \
             libsodium-dev libsqlite3-dev libyaml-dev libjansson-dev libmnl-dev libmicrohttpd-dev \
             librabbitmq-dev libcurl4-openssl-dev libssl-dev libseccomp-dev libavahi-client-dev libpq-dev libexpat1-dev \
-            zlib1g-dev libxlsxwriter-dev libminizip-dev gzip brotli publicsuffix
+            zlib1g-dev libarchive-dev libxlsxwriter-dev libminizip-dev gzip brotli publicsuffix
         ;;
     run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd qrencode ;;
     demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \

@@ -86,6 +86,7 @@ tools/: proto/(base|wire|join|keys)/|agent/desired/([^c]|c[^o]|config/config_wri
 export LIBRARIES='
 sodium\.h: proto/(wire|join|keys)/
 openssl/.*: agent/(k3s/manifest/sops|network/certificates/helper)/
+archive(_entry)?\.h: agent/supervisor/image/os_(archive|unpack)
 seccomp\.h: agent/supervisor/seccomp/
 avahi-.*\.h: agent/network/mdns/agent-names
 msgpack\.h: proto/wire/codec

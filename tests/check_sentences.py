@@ -49,7 +49,7 @@ ALLOWED = {
     "agent/daemon/web/page_actions.c": {"ssh covey@"},
     "tools/agentctl/apps/compose/messages.c": {": ssh covey@", "warning: "},
     # Fixed values and formats, which are no sentences.
-    # How agent-image marks its message; its exit status is the code.
+    # How agent-layers marks its message; its exit status is the code.
     "agent/deploy/builds/": {"error: "},
     "agent/core/history.c": {"covey history 1 "},
     "agent/daemon/upgrade.c": {"of unknown version"},

@@ -89,7 +89,7 @@ struct agent {
     char agentctl[4096], shim[4096], seccomp[4096], publisher[4096], shipper[4096],
         k3s_keeper[4096], applier[4096]; /* programs */
     char data_program[4096], packages_program[4096], build_program[4096], cert_program[4096];
-    char system_program[4096], image_program[4096], disk_program[4096];
+    char system_program[4096], image_program[4096], layers_program[4096], disk_program[4096];
     char files_dir[4096 + 8]; /* of workloads */
     bool power_save_reported;
     char interface_problem[VALUE_REASON_MAX]; /* "" if the interface exists */

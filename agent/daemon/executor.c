@@ -296,7 +296,7 @@ int executor_open(struct executor *executor, const struct node_saved *saved, str
                                                   .user = config->workload_user,
                                                   .platform = &executor->builder.platform,
                                                   .seccomp = executor->seccomp,
-                                                  .image_program = executor->builder.image_program,
+                                                  .image_program = executor->image_program,
                                                   .report_context = executor,
                                                   .report_conflict = report_conflict,
                                                   .find_desired = find_desired,

@@ -41,8 +41,8 @@ struct executor {
     struct one_offs one_offs;
     struct point_runner points;
     struct enforcer enforcer;
-    const char *shim, *seccomp;   /* programs */
-    struct os_fence_begun *fence; /* owned here until executor_open */
+    const char *shim, *seccomp, *image_program; /* programs */
+    struct os_fence_begun *fence;               /* owned here until executor_open */
 
     struct uv_vip *vip; /* NULL until this node is in a cluster, as is instances */
     struct uv_instances *instances;

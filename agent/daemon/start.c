@@ -198,6 +198,7 @@ static int open_all(struct agent *agent, int fd_page, struct err *err)
     find_program("agent-system", "/usr/libexec/covey/agent-system", agent->system_program);
     find_program("agent-build", "/usr/libexec/covey/agent-build", agent->build_program);
     find_program("agent-image", "/usr/libexec/covey/agent-image", agent->image_program);
+    find_program("agent-layers", "/usr/libexec/covey/agent-layers", agent->layers_program);
     find_program("agent-cert", "/usr/libexec/covey/agent-cert", agent->cert_program);
     find_program("agent-kube", "/usr/libexec/covey/agent-kube", agent->applier);
     if (rc == ERR_NONE)
@@ -375,7 +376,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
         (struct builder){self, journal, queue, jobs, a->build_program, .repo = &a->repository.repo};
     a->executor.enforcer =
         (struct enforcer){self, queue, &a->proxy, .instances = &a->executor.instances};
-    a->executor.builder.image_program = a->image_program;
+    a->executor.image_program = a->image_program;
+    a->executor.builder.layers_program = a->layers_program;
     a->peer_images =
         (struct peer_images){&a->executor.builder, &a->wire, .carrier = a->data_program};
     a->executor.builder.ask_peers = peer_images_ask;

@@ -55,7 +55,7 @@ class Dockerfiles(Case):
         options += ["--logins", "input"] if self.logins else []
         said = run(*self.before, *self.command(
             "build", self.name, "--repository", self.repository, "--tree", tree, "--app", "app",
-            "--program", flock.programs / "agent-image", "--dockerfile", "Dockerfile",
+            "--program", flock.programs / "agent-layers", "--dockerfile", "Dockerfile",
             "--architecture", ARCHITECTURE, *options), input=f"{self.logins}\0")
         return said.stdout.splitlines()[-1]
 

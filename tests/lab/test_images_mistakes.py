@@ -1,5 +1,6 @@
 """Logins, and what can go wrong with a registry or an image. An error changes nothing."""
 
+import gzip
 import os
 import re
 import tarfile
@@ -154,6 +155,16 @@ stat -f -c %T /data /linked/db | grep -i -e overlay -e unknown || exec "$@"
                                            Layer().file("/door/outside", "x"))
         self.image("add", "linked", self.registry.push("notes:linked", linked))
         self.assertFalse(target.exists())
+
+    def test_a_damaged_layer(self) -> None:
+        whole = Layer().file("/a", "a").add("/b", os.urandom(300_000))
+        cut, flipped, short = Layer(), Layer(), Layer()
+        cut.archive = whole.archive[:200_000]
+        flipped.archive = whole.archive[:1024] + b"c" + whole.archive[1025:]
+        short.compressed = gzip.compress(whole.archive + bytes(4 << 20))[:-20]
+        for pattern, layer in (("create /b", cut), ("a damaged one", flipped),
+                               ("cannot be decompressed", short)):
+            self.fails(pattern, self.registry.push("notes:bad", images.dropping().changed(layer)))
 
     def test_a_pull_never_fills_a_card(self) -> None:
         large = images.dropping().changed(Layer().add("/zeros", bytes(300 << 20)))

@@ -4,6 +4,7 @@ their images. The cases build on each other."""
 import os
 import shutil
 import struct
+import subprocess
 import tarfile
 from pathlib import Path
 
@@ -93,6 +94,29 @@ class Sharing(ImageTest):
             self.assertEqual((folder / "same").stat().st_mtime, 1000000000)
             self.assertEqual(os.getxattr(folder / "capable", "security.capability")[4:20],
                              NET_BIND_SERVICE[4:])
+
+    def test_2_odd_archives_are_read_as_docker_reads_them(self) -> None:
+        names = ["a\u0308", "\u00e4", os.fsdecode(b"\xe4")]  # two spellings in UTF-8, and Latin-1
+        named, empty, unpadded, sparse = Layer(), Layer(), Layer().file("/srv/last", "1"), Layer()
+        for name in names:
+            named.file(f"/srv/{name}", "").link(f"/srv/to-{name}", name)
+        empty.archive = b""
+        unpadded.archive = unpadded.archive.rstrip(b"\0")
+        holes = self.flock.folder / "holes"
+        with open(holes, "wb") as file:
+            os.pwrite(file.fileno(), b"middle", 1 << 20)
+            file.truncate(3 << 20)
+        sparse.archive = subprocess.check_output(
+            ["tar", "-cS", "--format=pax", "-C", holes.parent, holes.name])
+        self.image("add", "forms", self.registry.push(
+            "forms:1", images.dropping("forms").changed(named, empty, unpadded, sparse)))
+        for pi in self.flock.pis:
+            root = self.find_root(pi, "app/index.html", "forms")
+            for name in names:
+                self.assertTrue((root / "srv" / name).exists(), ascii(name))
+                self.assertEqual(os.readlink(root / f"srv/to-{name}"), name)
+            self.assertEqual((root / "srv/last").read_text(), "1")
+            self.assertTrue((root / "holes").read_bytes() == holes.read_bytes())
 
     def test_3_one_pi_builds_and_the_other_takes_the_changed_layer(self) -> None:
         self.push_with_base("site", {"Dockerfile": DOCKERFILE, "index.html": "first"})

@@ -127,7 +127,7 @@ static void start_job(void *context, struct queued_job *job)
     }
     if (item->is_image) {
         args[count++] = "--program";
-        args[count++] = builder->image_program;
+        args[count++] = builder->layers_program;
         /* Nothing proves what a peer sends, and such a Pi runs no code on a peer's word. */
         if (!git_is_strict(builder->repo))
             peer = builder->ask_peers(builder->peers_context, item);
@@ -261,7 +261,7 @@ void builder_open(struct builder *builder)
     builder->plan = (struct plan){&builder->jobs->queue, &builder->platform, builder->self->name,
                                   .results = builder->results};
     builder->registries = (struct registry_client){builder->self, builder->program,
-                                                   .program = builder->image_program};
+                                                   .program = builder->layers_program};
 }
 
 void builder_close(struct builder *builder)

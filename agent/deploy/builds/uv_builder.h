@@ -20,7 +20,7 @@ struct builder {
     /* Called before a build of @app starts. An error fails the build. */
     int (*admit)(void *context, const char *app, bool builds_image, struct err *err);
     void *admit_context;
-    const char *image_program; /* agent-image */
+    const char *layers_program; /* agent-layers */
     /* Returns the job's end of a socket on which another Pi's image arrives, or which ends if this
      * Pi is to make it. -1: there is none. */
     int (*ask_peers)(void *context, const struct plan_item *item);

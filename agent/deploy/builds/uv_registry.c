@@ -51,7 +51,7 @@ static int read_failure(const struct uv_job_result *result, const char *output, 
         return err_set(err, ERR_UNREACHABLE, "the registry has not answered in time");
     if (result->signal != 0 || result->status >= ERR_CODES || output == NULL ||
         !text_starts_with(output, IMAGE_ERROR_PREFIX))
-        return err_set(err, ERR_IO, IMAGE_PROGRAM " %s", result->why);
+        return err_set(err, ERR_IO, IMAGE_LAYERS_PROGRAM " %s", result->why);
     message = output + strlen(IMAGE_ERROR_PREFIX);
     return err_set(err, result->status, "%.*s", (int)strcspn(message, "\n"), message);
 }
@@ -114,7 +114,7 @@ static int start_program(struct registry_question *question, const struct regist
         text_put(&variable, IMAGE_LOGIN_VARIABLE "=%s", login);
     env[0] = variable.data;
     if (uv_job_start(self->loop, &spec, &question->job, err) != ERR_NONE)
-        rc = err_wrap(err, "start " IMAGE_PROGRAM);
+        rc = err_wrap(err, "start " IMAGE_LAYERS_PROGRAM);
     instance_secret_free(variable.data);
     return rc;
 }
@@ -136,7 +136,7 @@ int registry_client_ask(struct registry_client *client, const struct registry_or
                                            .output = memfd_create("registry", MFD_CLOEXEC),
                                            order->done, order->context};
     rc = question->output >= 0 ? open_login(client, order, &sealed_login, err)
-                               : err_errno(err, ERR_IO, errno, "start " IMAGE_PROGRAM);
+                               : err_errno(err, ERR_IO, errno, "start " IMAGE_LAYERS_PROGRAM);
     if (rc == ERR_NONE && sealed_login == NULL && order->login == NULL)
         sealed_login = logins_open_one(client->self, order->image);
     if (rc == ERR_NONE)

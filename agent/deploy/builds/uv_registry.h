@@ -1,4 +1,4 @@
-/* Has agent-image ask registries for agentctl. Loop thread only. */
+/* Has agent-layers ask registries for agentctl. Loop thread only. */
 #ifndef COVEY_BUILDS_UV_REGISTRY_H
 #define COVEY_BUILDS_UV_REGISTRY_H
 
@@ -12,12 +12,12 @@
 struct registry_client { /* starts as {0}, but for the first three members */
     struct self *self;
     const char *helper;  /* agent-build */
-    const char *program; /* agent-image */
+    const char *program; /* agent-layers */
 
     struct registry_question *questions;
 };
 
-/* Gets the output of agent-image, or NULL and @err. */
+/* Gets the output of agent-layers, or NULL and @err. */
 typedef void registry_answered(void *context, const char *output, const struct err *err);
 
 struct registry_order {

@@ -1,10 +1,12 @@
-/* What agent-image and the programs that start it agree on. Its usage has the command lines. */
+/* What agent-image, agent-layers and the programs that start them agree on. Their usage has the
+ * command lines. */
 #ifndef COVEY_IMAGE_INTERFACE_H
 #define COVEY_IMAGE_INTERFACE_H
 
 #include <stdint.h>
 
 #define IMAGE_PROGRAM "agent-image"
+#define IMAGE_LAYERS_PROGRAM "agent-layers"
 
 /* The image's variables have this before their names, so that none of them, such as LD_PRELOAD,
  * affects a program outside the image. */

@@ -1,16 +1,16 @@
 #include "agent/supervisor/image/os_unpack.h"
 
+#include <archive.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/image/os_archive.h"
 #include "agent/supervisor/image/os_merge.h"
-#include "agent/supervisor/image/tar.h"
 #include "agent/supervisor/overlay/os_layer.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/namespaces/os_root.h"
@@ -21,17 +21,13 @@
 #define WHITEOUT ".wh."            /* the OCI image specification, layer.md */
 #define OPAQUE_WHITEOUT ".wh..opq" /* after that */
 #define DISK_BLOCK 4096
-#define COPY_BYTES (128 << 10)
-#define PIPE_BYTES (1 << 20)
 #define FOLDER (O_RDONLY | O_DIRECTORY)
 
 struct unpacking {
-    struct tar tar;
-    struct tar_entry entry;
+    struct layer_archive archive;
     int top;
     int parent; /* the folder of the last entry, or -1 */
     char parent_path[PATH_MAX];
-    char bytes[COPY_BYTES];
 };
 
 /* ---- room ---- */
@@ -138,7 +134,7 @@ static const char *split_path(const char *path, char folder[PATH_MAX])
 static const char *enter_parent(struct unpacking *u)
 {
     char folder[PATH_MAX];
-    const char *name = split_path(u->entry.path, folder);
+    const char *name = split_path(u->archive.path, folder);
 
     if (u->parent >= 0 && strcmp(folder, u->parent_path) == 0)
         return name;
@@ -153,19 +149,23 @@ static const char *enter_parent(struct unpacking *u)
 
 /* An app has no ids above its block. Such an owner is an accident of the image's build, as in some
  * packages of npm, and so the file belongs to root. */
-static uint32_t map_id(uint64_t id)
+static uint32_t map_id(int64_t id)
 {
-    return id < ID_BLOCK_SIZE ? (uint32_t)id : 0;
+    return id >= 0 && id < ID_BLOCK_SIZE ? (uint32_t)id : 0;
 }
 
+/* The time must fit a Pi with 32 bits. */
 static bool set_owner_and_time(const struct unpacking *u, const char *name)
 {
-    const struct tar_entry *entry = &u->entry;
-    const struct timespec when = {entry->seconds < INT32_MAX ? (int32_t)entry->seconds : INT32_MAX,
-                                  (long)entry->nanoseconds};
+    struct archive_entry *entry = u->archive.entry;
+    int64_t seconds = archive_entry_mtime(entry);
+    struct timespec when = {0};
 
-    return fchownat(u->parent, name, map_id(entry->uid), map_id(entry->gid), AT_SYMLINK_NOFOLLOW) ==
-               0 &&
+    if (seconds >= 0)
+        when = (struct timespec){seconds < INT32_MAX ? (int32_t)seconds : INT32_MAX,
+                                 archive_entry_mtime_nsec(entry)};
+    return fchownat(u->parent, name, map_id(archive_entry_uid(entry)),
+                    map_id(archive_entry_gid(entry)), AT_SYMLINK_NOFOLLOW) == 0 &&
            utimensat(u->parent, name, (struct timespec[]){when, when}, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
@@ -173,12 +173,16 @@ static bool set_owner_and_time(const struct unpacking *u, const char *name)
  * an attribute that cannot be set is left out. */
 static bool set_details(const struct unpacking *u, const char *name, int fd)
 {
-    struct tar_attribute attribute = {0};
+    struct archive_entry *entry = u->archive.entry;
+    const char *attribute;
+    const void *value;
+    size_t size;
 
-    if (!set_owner_and_time(u, name) || fchmod(fd, (mode_t)(u->entry.mode & ALLPERMS)) != 0)
+    if (!set_owner_and_time(u, name) || fchmod(fd, archive_entry_mode(entry) & ALLPERMS) != 0)
         return false;
-    while (tar_next_attribute(&u->tar, &attribute))
-        (void)fsetxattr(fd, attribute.name, attribute.value, attribute.size, 0);
+    (void)archive_entry_xattr_reset(entry);
+    while (archive_entry_xattr_next(entry, &attribute, &value, &size) == ARCHIVE_OK)
+        (void)fsetxattr(fd, attribute, value, size, 0);
     return true;
 }
 
@@ -198,16 +202,9 @@ static bool add_folder(const struct unpacking *u, const char *name)
 static bool add_file(struct unpacking *u, const char *name)
 {
     int file = openat(u->parent, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    bool is_added = file >= 0;
+    bool is_added =
+        file >= 0 && layer_archive_copy(&u->archive, file) && set_details(u, name, file);
 
-    while (is_added && u->tar.unread > 0) {
-        size_t size = u->tar.unread < COPY_BYTES ? (size_t)u->tar.unread : COPY_BYTES;
-
-        errno = ENODATA;
-        is_added = tar_read(&u->tar, u->bytes, size, NULL) == ERR_NONE &&
-                   os_write_all(file, u->bytes, size);
-    }
-    is_added = is_added && set_details(u, name, file);
     if (file >= 0)
         close(file);
     return is_added;
@@ -216,7 +213,7 @@ static bool add_file(struct unpacking *u, const char *name)
 static bool add_hard_link(const struct unpacking *u, const char *name)
 {
     char folder[PATH_MAX];
-    const char *target = split_path(u->entry.target, folder);
+    const char *target = split_path(u->archive.hard_link, folder);
     int from = os_root_open(u->top, folder, FOLDER);
     bool is_added = from >= 0 && linkat(from, target, u->parent, name, 0) == 0;
 
@@ -242,41 +239,46 @@ static bool add_whiteout(const struct unpacking *u, const char *name)
 /* Only the Pi's root could make a device, so one becomes an empty file. */
 static bool create_entry(struct unpacking *u, const char *name)
 {
-    const struct tar_entry *entry = &u->entry;
+    struct archive_entry *entry = u->archive.entry;
+    const char *target = archive_entry_symlink(entry);
 
-    if (entry->type == TAR_HARD_LINK)
+    if (archive_entry_hardlink(entry) != NULL)
         return add_hard_link(u, name);
-    if (entry->type == TAR_SYMBOLIC_LINK)
-        return symlinkat(entry->target, u->parent, name) == 0 && set_owner_and_time(u, name);
-    if (entry->type == TAR_FIFO)
+    if (archive_entry_filetype(entry) == AE_IFLNK)
+        return symlinkat(target != NULL ? target : "", u->parent, name) == 0 &&
+               set_owner_and_time(u, name);
+    if (archive_entry_filetype(entry) == AE_IFIFO)
         return mkfifoat(u->parent, name, 0600) == 0 && set_owner_and_time(u, name) &&
-               fchmodat(u->parent, name, (mode_t)(entry->mode & ALLPERMS), 0) == 0;
+               fchmodat(u->parent, name, archive_entry_mode(entry) & ALLPERMS, 0) == 0;
     return add_file(u, name);
 }
 
 static bool add_entry(struct unpacking *u)
 {
+    struct archive_entry *entry = u->archive.entry;
+    bool is_overlay_whiteout =
+        archive_entry_filetype(entry) == AE_IFCHR && archive_entry_rdev(entry) == 0;
     const char *name = enter_parent(u);
 
     if (name == NULL)
         return false;
     if (text_starts_with(name, WHITEOUT))
         return add_whiteout(u, name + strlen(WHITEOUT));
-    if (u->entry.type == TAR_WHITEOUT)
+    if (is_overlay_whiteout)
         return add_whiteout(u, name);
-    if (u->entry.type == TAR_FOLDER)
+    if (archive_entry_filetype(entry) == AE_IFDIR)
         return add_folder(u, name);
     return create_entry(u, name) ||
            (errno == EEXIST && clear_name(u->parent, name, false, &(bool){false}) &&
             create_entry(u, name));
 }
 
-static int explain_entry(const struct tar_entry *entry, struct err *err)
+static int explain_entry(const char *path, struct err *err)
 {
     bool is_of_card = errno == EIO || errno == EROFS || errno == ENOSPC || errno == EDQUOT ||
                       errno == ENOMEM || errno == EUCLEAN;
 
-    return err_errno(err, is_of_card ? ERR_IO : ERR_INVALID, errno, "create /%.100s", entry->path);
+    return err_errno(err, is_of_card ? ERR_IO : ERR_INVALID, errno, "create /%.100s", path);
 }
 
 /* Once the room is used up, it only counts. So the message has the whole size, and a layer that can
@@ -287,80 +289,15 @@ static int add_entries(struct unpacking *u, uint64_t *written, struct err *err)
     int rc = os_folder_space(".", &card, &usable, err);
 
     while (rc == ERR_NONE && bytes <= IMAGE_BYTES_MAX &&
-           (rc = tar_next(&u->tar, &u->entry, err)) == ERR_NONE && u->entry.type != TAR_END) {
-        bytes += (u->entry.size / DISK_BLOCK + 1) * DISK_BLOCK;
-        if (bytes <= usable && bytes <= IMAGE_BYTES_MAX && u->entry.path[0] != '\0' &&
+           (rc = layer_archive_next(&u->archive, err)) == ERR_NONE && u->archive.entry != NULL) {
+        bytes += (u->archive.size / DISK_BLOCK + 1) * DISK_BLOCK;
+        if (bytes <= usable && bytes <= IMAGE_BYTES_MAX && u->archive.path[0] != '\0' &&
             !add_entry(u))
-            rc = explain_entry(&u->entry, err);
+            rc = explain_entry(u->archive.path, err);
     }
     if (rc == ERR_NONE)
         rc = judge_room(*written, bytes, card, usable, err);
     *written += bytes;
-    return rc;
-}
-
-/* ---- the archive ---- */
-
-static size_t read_stream(void *stream, void *bytes, size_t size)
-{
-    return fread(bytes, 1, size, stream);
-}
-
-/* As for Docker, the content decides and not the media type. */
-static const char *choose_decompressor(int file)
-{
-    char start[4] = "";
-
-    if (pread(file, start, sizeof start, 0) > 0 && memcmp(start, "\x1f\x8b", 2) == 0)
-        return "gzip";
-    return memcmp(start, "\x28\xb5\x2f\xfd", sizeof start) == 0 ? "zstd" : NULL;
-}
-
-/* It is another process, so that it has a core of its own. Returns its output, or NULL. */
-static FILE *start_decompressor(int file, pid_t *pid)
-{
-    const char *program = choose_decompressor(file);
-    int ends[2];
-
-    if (program == NULL)
-        return fdopen(dup(file), "r");
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return NULL;
-    (void)fcntl(ends[0], F_SETPIPE_SZ, PIPE_BYTES);
-    *pid = fork();
-    if (*pid == 0) {
-        if (dup2(file, STDIN_FILENO) >= 0 && dup2(ends[1], STDOUT_FILENO) >= 0)
-            execlp(program, program, "--decompress", "--quiet", (char *)NULL);
-        _exit(EXIT_FAILURE);
-    }
-    close(ends[1]);
-    if (*pid > 0)
-        return fdopen(ends[0], "r");
-    close(ends[0]);
-    return NULL;
-}
-
-/* A decompressor that has been killed may have ended between two entries. */
-static int read_archive(struct unpacking *u, int file, uint64_t *written, struct err *err)
-{
-    pid_t decompressor = 0;
-    FILE *stream = start_decompressor(file, &decompressor);
-    int rc, status = 0;
-
-    if (stream == NULL)
-        return err_errno(err, ERR_IO, errno, "decompress it");
-    u->tar = (struct tar){read_stream, .context = stream};
-    rc = add_entries(u, written, err);
-    while (rc == ERR_NONE && fread(u->bytes, 1, sizeof u->bytes, stream) > 0)
-        continue;
-    if (ferror(stream))
-        rc = err_errno(err, ERR_IO, errno, "read it");
-    fclose(stream);
-    if (decompressor > 0 && waitpid(decompressor, &status, 0) != decompressor)
-        status = -1;
-    if (rc == ERR_NONE && status != 0)
-        rc = err_set(err, WIFEXITED(status) ? ERR_INVALID : ERR_IO, "it cannot be decompressed");
-    tar_free(&u->tar);
     return rc;
 }
 
@@ -375,7 +312,10 @@ int unpack_layer(const char *file, const char *folder, uint64_t *written, struct
         goto err_after_open;
     }
     u->parent = -1;
-    rc = read_archive(u, archive, written, err);
+    rc = layer_archive_open(&u->archive, archive, err);
+    if (rc == ERR_NONE)
+        rc = add_entries(u, written, err);
+    rc = layer_archive_close(&u->archive, rc, err);
     if (u->parent >= 0)
         close(u->parent);
     close(u->top);

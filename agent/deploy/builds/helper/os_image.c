@@ -1,5 +1,5 @@
-/* A pull, an image from another Pi, or a Dockerfile's build. agent-image does it in the sandbox, as
- * the root of an id block. The files keep the owners that they get there, and each app's overlay
+/* A pull, an image from another Pi, or a Dockerfile's build. agent-layers does it in the sandbox,
+ * as the root of an id block. The files keep the owners that they get there, and each app's overlay
  * maps them to its own block. */
 #include <errno.h>
 #include <poll.h>
@@ -21,7 +21,7 @@
 
 #define MAKING ".image-" /* among the layers, before the id of an image that is being made */
 
-/* Turns the exit status of agent-image into the code that says who is at fault (os_job.h). */
+/* Turns the exit status of agent-layers into the code that says who is at fault (os_job.h). */
 static int judge_status(int status)
 {
     if (status == ERR_INVALID || status == ERR_NOTFOUND || status == ERR_AUTH)
@@ -78,7 +78,7 @@ static int keep_files(const struct job *job, const char *made, struct err *err)
     return ERR_NONE;
 }
 
-/* Moves what agent-image has left in the folder @made to the result. A build could forge
+/* Moves what agent-layers has left in the folder @made to the result. A build could forge
  * the ids of its layers, so their names begin with that of its @cache; a pull has NULL. */
 static int keep_image(const struct job *job, const char *made, const char *cache, uint64_t *bytes,
                       struct err *err)

@@ -58,8 +58,8 @@ struct job_order {
     const char *image; /* its login, if it has one, is the first secret */
     const char *architecture;
     const char *dockerfile, *target; /* in place of a command; the target may be NULL */
-    const char *program;             /* agent-image; NULL: the result is no image */
-    /* The cluster's, from standard input, as agent-image takes them; or NULL. */
+    const char *program;             /* agent-layers; NULL: the result is no image */
+    /* The cluster's, from standard input, as agent-layers takes them; or NULL. */
     const char *logins;
     bool has_logins;
     bool asks_peers; /* it has JOB_PEER */

@@ -268,8 +268,8 @@ static void send_image(struct peer_images *images, node_id peer, const char *id,
                        struct link_request *ticket)
 {
     const struct builder *builder = images->builder;
-    const char *const args[] = {builder->program,       "send", builder->self->config->state_dir,
-                                builder->image_program, id,     NULL};
+    const char *const args[] = {builder->program,        "send", builder->self->config->state_dir,
+                                builder->layers_program, id,     NULL};
     struct image_process *sender;
     int sockets[2], connection;
 

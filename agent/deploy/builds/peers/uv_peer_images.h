@@ -1,5 +1,5 @@
 /* Gets images from other Pis, and gives them theirs. agentd only finds the Pi (maker.h) and opens
- * the connection. agent-data encrypts that, and agent-image speaks on it. Loop thread only. */
+ * the connection. agent-data encrypts that, and agent-layers speaks on it. Loop thread only. */
 #ifndef COVEY_BUILDS_PEERS_UV_PEER_IMAGES_H
 #define COVEY_BUILDS_PEERS_UV_PEER_IMAGES_H
 
