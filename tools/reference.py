@@ -160,7 +160,7 @@ def format_name(field: Field) -> str | None:
 
 def field_type(field: Field) -> str:
     schema, name = field["schema"], format_name(field)
-    strings = f"_{name}_" if name else "strings"
+    strings = f"_{name}{'es' if name.endswith('s') else 's'}_" if name else "strings"
     if "type" not in schema:
         values = schema.get("enum") or [schema["const"]]
         return ", ".join(f"`{value}`" for value in values if value is not None)
@@ -171,7 +171,7 @@ def field_type(field: Field) -> str:
         return f"up to {schema['maxItems']} {'objects' if field['fields'] else strings}"
     if "maxProperties" in schema:
         return f"map of up to {schema['maxProperties']} {strings}"
-    return strings if name else str(kind)
+    return f"_{name}_" if name else str(kind)
 
 
 def field_rows(fields: list[Field], parent: str, defaults: dict[str, str],

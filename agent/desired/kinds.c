@@ -114,12 +114,12 @@ static const struct schema_field sync_fields[] = {
      .high = 3600,
      .normal = DESIRED_HEALTH_TIMEOUT_S,
      .offset = offsetof(struct kind_sync, sync.health_timeout_s),
-     .help = "what a commit changes must be ready within this time; 0: do not wait"},
+     .help = "the time for a commit to become ready; 0: do not wait"},
     {.name = "rollback",
      .type = SCHEMA_BOOLEAN,
      .normal = true,
      .offset = offsetof(struct kind_sync, sync.rollback),
-     .help = "roll back to the last good commit if a new one is not ready in time"},
+     .help = "roll back a commit that is not ready in time"},
     {.name = "compareRequests",
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_4,
@@ -129,7 +129,7 @@ static const struct schema_field sync_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_name,
      .offset = offsetof(struct kind_sync, sync.canary),
-     .help = "this node applies a commit first; the others follow once it is healthy there"},
+     .help = "the node that tries each commit before the others"},
     {.name = "drift",
      .type = SCHEMA_CHOICE,
      .choices = drifts,
@@ -149,7 +149,7 @@ static const struct schema_field sync_fields[] = {
      .choices = appliers,
      .normal = DESIRED_APPLIER_BUILTIN,
      .offset = offsetof(struct kind_sync, sync.applier),
-     .help = "what applies Kubernetes manifests to k3s: Covey, or Flux's own controllers"},
+     .help = "what applies Kubernetes manifests to k3s"},
     {.name = NULL},
 };
 
@@ -172,51 +172,48 @@ static const struct schema_field defaults_fields[] = {
      .choices = data_choices,
      .low = DESIRED_DATA_KEEP,
      .offset = offsetof(struct kind_defaults, data),
-     .help = "keep: a Workload with one replica stays on the node with its data folder once it has "
-             "written a file; scratch: Workloads move freely"},
+     .help = "keep: a Workload with one replica stays with its data once it has written a file; "
+             "scratch: it moves freely"},
     {.name = "updateOrder",
      .type = SCHEMA_CHOICE,
      .choices = order_choices,
      .low = DESIRED_ORDER_START_FIRST,
      .since = SCHEMA_0_3,
      .offset = offsetof(struct kind_defaults, order),
-     .help = "StartFirst: the old version of a Workload serves until the new one is ready, if it "
-             "has data: scratch and can write nowhere else. With either value, a version that "
-             "keeps exiting is rolled back "
-             "before the health timeout"},
+     .help = "StartFirst: with data: scratch, the old version serves until the new one is ready. "
+             "With either value, a version that keeps exiting is rolled back early"},
     {.name = "singletonFailover",
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_4,
      .offset = offsetof(struct kind_defaults, singleton_failover),
-     .help = "a singleton runs while either of two Pis is off, with the router as tie-breaker. "
-             "Each singleton takes an address of the pool"},
+     .help = "singletons run while either of two Pis is off; each takes an address of the pool"},
     {.name = "networkPolicy",
      .type = SCHEMA_CHOICE,
      .choices = policy_choices,
      .since = SCHEMA_0_5,
      .offset = offsetof(struct kind_defaults, network_policy),
-     .help = "Isolated: an app may connect to the ports of another only if it is linked to it"},
+     .help = "Isolated: an app reaches another only by a link"},
     {.name = "serviceAddress",
      .type = SCHEMA_CHOICE,
      .choices = address_choices,
      .since = SCHEMA_0_5,
      .offset = offsetof(struct kind_defaults, service_address),
-     .help = "Stable: ${service:NAME/PORT} is a local address that follows the service; Replica: "
-             "it is the address of one replica"},
+     .help = "whether ${service:NAME/PORT} is one replica's address, or a local one that follows "
+             "the service"},
     {.name = "memoryLimit",
      .type = SCHEMA_TEXT,
      .format = &format_memory,
      .since = SCHEMA_0_5,
      .offset = offsetof(struct kind_defaults, memory_limit),
-     .help = "memory limit of each instance without resources.limits.memory, temporary files "
-             "included; at most half of its node's memory"},
+     .help = "the limit of each instance without its own, temporary files included; at most half "
+             "of its node's memory"},
     {.name = "diskReserve",
      .type = SCHEMA_TEXT,
      .format = &format_memory,
      .since = SCHEMA_0_5,
      .offset = offsetof(struct kind_defaults, disk_reserve),
-     .help = "when a node has less free disk space, it stops the workload that is filling the "
-             "disk; at most a quarter of the disk"},
+     .help = "with less free space, a node stops the workload that fills its disk; at most a "
+             "quarter of the disk"},
     {.name = NULL},
 };
 
@@ -257,11 +254,11 @@ static const struct schema_field declined_fields[] = {
     {.name = "alerts",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct precautions, alerts),
-     .help = "the status does not ask for a channel for alerts"},
+     .help = "do without a channel for alerts"},
     {.name = "offsite",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct precautions, offsite),
-     .help = "the status does not ask for an off-site backup"},
+     .help = "do without an off-site backup"},
     {.name = NULL},
 };
 
@@ -275,14 +272,14 @@ static const struct schema_field cluster_spec_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_pool,
      .offset = offsetof(struct kind_cluster, pool),
-     .help = "address range for virtual IPs; exclude it from the router's DHCP range"},
+     .help = "the range of the virtual IPs; keep it out of the router's DHCP range"},
     {.name = "holdDownSeconds",
      .type = SCHEMA_INTEGER,
      .high = 3600,
      .normal = DESIRED_HOLD_DOWN_S,
      .offset = offsetof(struct kind_cluster, hold_down_s),
-     .help = "how long a node may be unresponsive before its replicas move. If it is not set, "
-             "replicas without data move as soon as the node is shown to be off"},
+     .help = "how long a silent node keeps its replicas. If it is not set, those without data move "
+             "once the node is shown to be off"},
     {.name = "nodes",
      .type = SCHEMA_LIST,
      .high = DESIRED_NODES_MAX,
@@ -305,13 +302,13 @@ static const struct schema_field cluster_spec_fields[] = {
      .format = &format_logs_to,
      .offset = offsetof(struct kind_cluster, logs_to),
      .since = SCHEMA_0_1,
-     .help = "Loki server that every node sends its workloads' logs to; default: none"},
+     .help = "the Loki server for all workloads' logs; default: none"},
     {.name = "offsite",
      .type = SCHEMA_OBJECT,
      .table = &kind_offsite_table,
      .since = SCHEMA_0_3,
      .offset = offsetof(struct kind_cluster, offsite),
-     .help = "regular encrypted backups outside the cluster, with restic"},
+     .help = "encrypted backups outside the cluster, with restic"},
     {.name = "declined",
      .type = SCHEMA_OBJECT,
      .table = &declined_table,
@@ -323,14 +320,13 @@ static const struct schema_field cluster_spec_fields[] = {
      .table = &update_window_table,
      .since = SCHEMA_0_6,
      .offset = offsetof(struct kind_cluster, system_updates),
-     .help = "a window in which the nodes install Debian's updates and reboot, one at a time"},
+     .help = "a window for Debian's updates and reboots, one node at a time"},
     {.name = "imageUpdates",
      .type = SCHEMA_OBJECT,
      .table = &update_window_table,
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_cluster, image_updates),
-     .help = "a window in which the apps get the images that their tags have moved to, one app at "
-             "a time; agentctl image schedule sets it"},
+     .help = "a window in which apps follow their images' tags; agentctl image schedule sets it"},
     {.name = "trustedProxies",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_ALLOW_MAX,
@@ -338,7 +334,7 @@ static const struct schema_field cluster_spec_fields[] = {
      .since = SCHEMA_0_3,
      .unordered = true,
      .offset = offsetof(struct kind_cluster, proxies),
-     .help = "addresses or networks of your own reverse proxies, whose X-Forwarded-For is kept"},
+     .help = "your own reverse proxies, whose X-Forwarded-For is kept"},
     {.name = "privateNetworks",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_ALLOW_MAX,
@@ -346,8 +342,7 @@ static const struct schema_field cluster_spec_fields[] = {
      .since = SCHEMA_0_8,
      .unordered = true,
      .offset = offsetof(struct kind_cluster, private_networks),
-     .help = "further addresses or networks that count as the home network; the router counts only "
-             "if its own address is listed"},
+     .help = "what else counts as the home network; the router only by its own address"},
     {.name = "certificates",
      .type = SCHEMA_OBJECT,
      .table = &kind_certificates_table,
@@ -374,15 +369,13 @@ static const struct schema_field cluster_spec_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_5,
      .offset = offsetof(struct kind_cluster, sticky_vips),
-     .help = "a virtual IP stays on its node for as long as that node can serve it, and does not "
-             "move back to one that returns"},
+     .help = "a virtual IP does not move back to a node that returns"},
     {.name = "pageHost",
      .type = SCHEMA_TEXT,
      .format = &format_host,
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_cluster, page_host),
-     .help = "a private host name, such as covey.local, at which devices sign in to the page; "
-             "agentctl page sets it"},
+     .help = "the private name at which devices sign in to the page; agentctl page sets it"},
     {.name = NULL},
 };
 
@@ -410,7 +403,7 @@ static const struct schema_field vip_port_fields[] = {
      .choices = kind_protocols,
      .offset = offsetof(struct kind_vip_port, protocol),
      .since = SCHEMA_0_2,
-     .help = "the transport protocol; a number may be listed once for each"},
+     .help = "a number may be listed once for each"},
     {.name = "workload",
      .type = SCHEMA_TEXT,
      .format = &format_name,
@@ -426,8 +419,7 @@ static const struct schema_field vip_port_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_ipv4,
      .offset = offsetof(struct kind_vip_port, address),
-     .help = "IP address of a machine outside the cluster, such as a NAS, to route to instead of a "
-             "workload"},
+     .help = "instead of workload: a machine outside the cluster"},
     {.name = NULL},
 };
 

@@ -15,15 +15,15 @@ static const struct schema_field restore_fields[] = {
      .required = true,
      .table = &kind_exec_table,
      .offset = offsetof(struct kind_hook, exec),
-     .help = "a program that reads the dump in BACKUP_DIR and fills an empty HOME; it has the "
-             "workload's user, environment, secrets, files and limits"},
+     .help = "fills an empty HOME from the dump in BACKUP_DIR, with the workload's user, "
+             "environment, secrets, files and limits"},
     {.name = "timeoutSeconds",
      .type = SCHEMA_INTEGER,
      .low = 1,
      .high = RESTORE_TIMEOUT_MAX_S,
      .normal = RESTORE_TIMEOUT_S,
      .offset = offsetof(struct kind_hook, timeout_s),
-     .help = "the program is killed after this time, and the restore fails"},
+     .help = "the restore fails after this time"},
     {.name = NULL},
 };
 
@@ -38,8 +38,8 @@ static const struct schema_field verify_fields[] = {
      .table = &kind_exec_table,
      .offset = offsetof(struct kind_verify, hook.exec),
      .since = SCHEMA_0_3,
-     .help = "a program that checks the restored folder in its HOME, and exits with 0 if it is "
-             "usable; it has the workload's environment, secrets, files and limits"},
+     .help = "exits with 0 if the restored folder in its HOME is usable; it has the workload's "
+             "environment, secrets, files and limits"},
     {.name = "timeoutSeconds",
      .type = SCHEMA_INTEGER,
      .low = 1,
@@ -47,7 +47,7 @@ static const struct schema_field verify_fields[] = {
      .normal = RESTORE_TIMEOUT_S,
      .offset = offsetof(struct kind_verify, hook.timeout_s),
      .since = SCHEMA_0_3,
-     .help = "the program is killed after this time, and the verification fails"},
+     .help = "the verification fails after this time"},
     {.name = "schedule",
      .type = SCHEMA_TEXT,
      .format = &format_not_empty,
@@ -74,9 +74,8 @@ static const struct schema_field backup_fields[] = {
      .table = &kind_exec_table,
      .offset = offsetof(struct kind_backup, exec),
      .optional_since = SCHEMA_0_2,
-     .help =
-         "a program that writes a dump below its own HOME, as the CronWorkload NAME-backup with "
-         "the workload's environment, files and limits; default: the data folder is copied"},
+     .help = "writes a dump below its own HOME, as the CronWorkload NAME-backup with the "
+             "workload's environment, files and limits; default: the data folder is copied"},
     {.name = "restore",
      .type = SCHEMA_OBJECT,
      .table = &restore_table,
@@ -94,14 +93,12 @@ static const struct schema_field backup_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_backup, backup.stop),
      .since = SCHEMA_0_2,
-     .help = "stop the workload while its folder is copied; a large, busy database needs this or "
-             "exec"},
+     .help = "stop the workload while its folder is copied"},
     {.name = "beforeUpdate",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_backup, backup.before_update),
      .since = SCHEMA_0_4,
-     .help = "also make a backup before a new version starts on the data folder; the old version "
-             "runs until it is stored"},
+     .help = "also make a backup before each new version starts"},
     {.name = "schedule",
      .type = SCHEMA_TEXT,
      .format = &format_not_empty,
@@ -117,8 +114,7 @@ static const struct schema_field backup_fields[] = {
      .high = KEEP_MAX,
      .offset = offsetof(struct kind_backup, backup.keep),
      .since = SCHEMA_0_2,
-     .help = "how many of the newest copies of one data folder a node keeps; 0 means 24, or 14 "
-             "with exec or stop"},
+     .help = "the newest copies that are kept; 0 means 24, or 14 with exec or stop"},
     {.name = "keepDaily",
      .type = SCHEMA_INTEGER,
      .high = KEEP_MAX,
@@ -138,7 +134,7 @@ static const struct schema_field backup_fields[] = {
      .format = &format_memory,
      .offset = offsetof(struct kind_backup, max_size),
      .since = SCHEMA_0_2,
-     .help = "the disk space for those copies, such as 2Gi; default: a quarter of the disk"},
+     .help = "the disk space for those copies; default: a quarter of the disk"},
     {.name = "maxRate",
      .type = SCHEMA_TEXT,
      .format = &format_memory,
@@ -150,24 +146,22 @@ static const struct schema_field backup_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_backup, backup.suspend),
      .since = SCHEMA_0_5,
-     .help = "decline the backups and the current copy that all kept data has"},
+     .help = "decline the backups and the current copy"},
     {.name = "currentCopy",
      .type = SCHEMA_CHOICE,
      .choices = current_copy_choices,
      .low = DESIRED_CURRENT_NEVER,
      .offset = offsetof(struct kind_backup, current_copy),
      .since = SCHEMA_0_6,
-     .help = "the copy on another node that is at most a minute behind, to which the workload "
-             "moves for a reboot or a drain. auto, the default, waits for files that are being "
-             "saved; always does not wait; never declines this copy"},
+     .help = "the copy that is at most a minute behind. auto, the default, waits for files that "
+             "are being saved; always does not; never declines it"},
     {.name = "failoverAfterSeconds",
      .type = SCHEMA_INTEGER,
      .high = FAILOVER_MAX_S,
      .offset = offsetof(struct kind_backup, backup.failover_s),
      .since = SCHEMA_0_6,
-     .help =
-         "start the workload from its current copy when its node has been off for this long, "
-         "and accept the loss of its last writes. It then is a singleton. 0: wait for the node"},
+     .help = "start from the current copy, and lose the last writes, once its node has been off "
+             "this long; it then is a singleton. 0: wait"},
     {.name = NULL},
 };
 
@@ -191,7 +185,7 @@ static const struct schema_field conversion_fields[] = {
      .normal = RESTORE_TIMEOUT_S,
      .offset = offsetof(struct kind_hook, timeout_s),
      .since = SCHEMA_0_6,
-     .help = "the program is killed after this time, and the workload runs on its old folder"},
+     .help = "after this time it fails, and the old folder stays in use"},
     {.name = NULL},
 };
 
@@ -221,8 +215,7 @@ static const struct schema_field data_format_fields[] = {
      .table = &conversion_table,
      .offset = offsetof(struct kind_data_format, prepare),
      .since = SCHEMA_0_6,
-     .help = "runs on the newer system before the workload is stopped, and does the part of the "
-             "import that needs no data. The import then finds HOME as this has left it"},
+     .help = "prepares HOME for the import on the newer system, before the workload is stopped"},
     {.name = NULL},
 };
 

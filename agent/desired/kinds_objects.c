@@ -103,7 +103,7 @@ static const struct schema_field auth_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_auth, exempt_preflight),
      .since = SCHEMA_0_3,
-     .help = "let CORS preflight requests through, which browsers send without a password"},
+     .help = "let CORS preflight requests through without a password"},
     {.name = NULL},
 };
 
@@ -121,8 +121,7 @@ static const struct schema_field tls_fields[] = {
      .low = DESIRED_ISSUER_CLUSTER,
      .offset = offsetof(struct kind_tls, issuer),
      .since = SCHEMA_0_3,
-     .help = "who issues the certificate: the cluster CA for private names such as .local, or the "
-             "ACME server of cluster.yaml"},
+     .help = "the cluster CA, for private names, or the ACME server of cluster.yaml"},
     {.name = "secret",
      .type = SCHEMA_TEXT,
      .format = &format_name,
@@ -188,15 +187,14 @@ static const struct schema_field route_fields[] = {
      .unordered = true,
      .offset = offsetof(struct kind_route, allow),
      .since = SCHEMA_0_1,
-     .help = "allow only clients from these networks, such as 192.168.1.0/24; default: the "
-             "home network for a private name, and all for a public one"},
+     .help = "allow only these clients; default: the home network for a private name, and all for "
+             "a public one"},
     {.name = "accessFrom",
      .type = SCHEMA_TEXT,
      .format = &format_name,
      .offset = offsetof(struct kind_route, access_from),
      .since = SCHEMA_0_8,
-     .help = "instead of auth and allow: the Route whose password or sign-in and whose networks "
-             "hold here too"},
+     .help = "another Route, whose auth and allow hold here too"},
     {.name = "exemptPorts",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_EXEMPT_MAX,
@@ -210,13 +208,13 @@ static const struct schema_field route_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_route, hides_home_clients),
      .since = SCHEMA_0_8,
-     .help = "send no X-Forwarded-For for a client at home, because the program refuses it"},
+     .help = "send no X-Forwarded-For for a client at home"},
     {.name = "requestsPerSecond",
      .type = SCHEMA_INTEGER,
      .high = DESIRED_RATE_MAX,
      .offset = offsetof(struct kind_route, rate),
      .since = SCHEMA_0_1,
-     .help = "rate limit per client; 0: no limit, except for clients that come through a tunnel"},
+     .help = "rate limit per client; 0: none, except through a tunnel"},
     {.name = "tls",
      .type = SCHEMA_OBJECT,
      .table = &tls_table,
@@ -306,7 +304,7 @@ static const struct schema_field dns_fields[] = {
     {.name = "skipPropagationCheck",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct desired_acme_dns, skip_propagation_check),
-     .help = "do not wait until all name servers of the domain have the challenge"},
+     .help = "do not wait until all name servers have the challenge"},
     {.name = NULL},
 };
 
@@ -331,7 +329,7 @@ static const struct schema_field acme_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_pem,
      .offset = offsetof(struct desired_acme, server_ca),
-     .help = "the CA certificate that a private ACME server's own HTTPS is verified with"},
+     .help = "the CA of a private ACME server's HTTPS"},
     {.name = "dns",
      .type = SCHEMA_OBJECT,
      .table = &dns_table,

@@ -10,13 +10,13 @@ static const struct schema_field hook_fields[] = {
      .required = true,
      .table = &kind_hook_exec_table,
      .offset = offsetof(struct kind_hook, exec),
-     .help = "a program that runs with the workload's user, environment, files and folder"},
+     .help = "a program with the workload's user, environment, files and folder"},
     {.name = "timeoutSeconds",
      .type = SCHEMA_INTEGER,
      .high = TIMEOUT_MAX_S,
      .offset = offsetof(struct kind_hook, timeout_s),
-     .help = "the program is killed and fails after this time; 0 means 3600 for follow, 10 for "
-             "pair, 60 for alone and 5 for keepsUp"},
+     .help = "it fails after this time; 0 means 3600 for follow, 10 for pair, 60 for alone and 5 "
+             "for keepsUp"},
     {.name = NULL},
 };
 

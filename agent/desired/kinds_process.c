@@ -31,7 +31,7 @@ static const struct schema_field limits_fields[] = {
      .type = SCHEMA_INTEGER,
      .high = OPEN_FILES_MAX,
      .offset = offsetof(struct kind_limits, open_files),
-     .help = "maximum open files per process, up to agentd's own limit; 0: agentd's limit"},
+     .help = "per process, up to agentd's own limit; 0: that limit"},
     {.name = NULL},
 };
 
@@ -67,8 +67,7 @@ static const struct schema_field resources_fields[] = {
      .table = &requests_table,
      .no_restart = true,
      .offset = offsetof(struct kind_resources, requests),
-     .help = "memory and CPU reserved for an instance, which is placed only on a node with that "
-             "much unreserved; default: none"},
+     .help = "what a node must have unreserved to take an instance; default: none"},
     {.name = "limits",
      .type = SCHEMA_OBJECT,
      .table = &limits_table,
@@ -147,14 +146,14 @@ static const struct schema_field security_fields[] = {
      .high = WRITABLE_PATHS_MAX,
      .format = &format_absolute_path,
      .offset = offsetof(struct kind_security, writable_paths),
-     .help = "folders on the node that the program may write to, besides its data folder"},
+     .help = "further folders of the node that it may write to"},
     {.name = "supplementalGroups",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_GROUPS_MAX,
      .format = &format_group,
      .since = SCHEMA_0_2,
      .offset = offsetof(struct kind_security, groups),
-     .help = "additional groups, by name or number, such as dialout for a serial device"},
+     .help = "further groups, by name or number"},
     {.name = NULL},
 };
 
@@ -186,14 +185,14 @@ static const struct schema_field hook_fields[] = {
      .required = true,
      .table = &kind_hook_exec_table,
      .offset = offsetof(struct kind_hook, exec),
-     .help = "a program that runs with the workload's user, environment, folder and limits"},
+     .help = "a program with the workload's user, environment, folder and limits"},
     {.name = "timeoutSeconds",
      .type = SCHEMA_INTEGER,
      .low = 1,
      .high = 3600,
      .normal = HOOK_TIMEOUT_NORMAL_S,
      .offset = offsetof(struct kind_hook, timeout_s),
-     .help = "the hook is killed and fails after this time"},
+     .help = "the hook fails after this time"},
     {.name = NULL},
 };
 
@@ -209,8 +208,7 @@ static const struct schema_field lifecycle_fields[] = {
      .no_restart = true,
      .table = &hook_table,
      .offset = offsetof(struct kind_lifecycle, pre_update),
-     .help = "the release step, such as a migration: runs once in the cluster before each new "
-             "version; if it fails, the commit fails"},
+     .help = "the release step, which runs once in the cluster before each new version"},
     {.name = "preStart",
      .type = SCHEMA_OBJECT,
      .table = &hook_table,
@@ -227,8 +225,7 @@ static const struct schema_field lifecycle_fields[] = {
      .no_restart = true,
      .table = &hook_table,
      .offset = offsetof(struct kind_lifecycle, pre_reload),
-     .help = "checks changed files before the running program gets them; if it fails, the commit "
-             "fails"},
+     .help = "checks changed files before the running program gets them"},
     {.name = NULL},
 };
 
@@ -243,13 +240,12 @@ static const struct schema_field logs_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_memory,
      .offset = offsetof(struct kind_logs, max_size),
-     .help = "log size kept per instance, including rotated files, such as 16Mi"},
+     .help = "log size per instance, including rotated files"},
     {.name = "maxAgeSeconds",
      .type = SCHEMA_INTEGER,
      .high = 366 * 86400,
      .offset = offsetof(struct kind_logs, max_age_s),
-     .help =
-         "a log file is rotated when its first line is older than this; 0: rotate by size only"},
+     .help = "the age at which a log file is rotated; 0: only by size"},
     {.name = NULL},
 };
 
@@ -275,12 +271,11 @@ static const struct schema_field strategy_fields[] = {
      .normal = 1,
      .no_restart = true,
      .offset = offsetof(struct kind_strategy, max_unavailable),
-     .help = "how many replicas may be unavailable at a time during a rolling update"},
+     .help = "replicas that an update takes away at a time"},
     {.name = "handOver",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_strategy, hand_over),
-     .help = "agentd holds the listening sockets and passes them on (LISTEN_FDS), so the new "
-             "process is ready before the old one stops"},
+     .help = "agentd passes the listening sockets from process to process (LISTEN_FDS)"},
     {.name = "order",
      .type = SCHEMA_CHOICE,
      .choices = order_choices,
@@ -289,10 +284,9 @@ static const struct schema_field strategy_fields[] = {
      .since = SCHEMA_0_3,
      .value_since = order_since,
      .offset = offsetof(struct kind_strategy, order),
-     .help = "overrides defaults.updateOrder of cluster.yaml. StartFirst also applies with "
-             "data, a fixed port or no port; StopFirst never runs two versions of an instance; "
-             "Recreate also stops it for a release step, and together with the workloads that "
-             "share its data folder"},
+     .help = "overrides defaults.updateOrder. StartFirst: even with data or a fixed port; "
+             "StopFirst: never two versions at once; Recreate: all on its data folder stop, also "
+             "for a release step"},
     {.name = NULL},
 };
 

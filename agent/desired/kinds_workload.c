@@ -23,14 +23,13 @@ static const struct schema_field port_fields[] = {
      .type = SCHEMA_INTEGER,
      .high = 65535,
      .offset = offsetof(struct kind_port, port),
-     .help = "preferred port number; a free port is used if it is taken or 0. For an image: the "
-             "number on which it listens"},
+     .help = "its number, or a free one if that is taken or 0. An image listens on this number"},
     {.name = "protocol",
      .type = SCHEMA_CHOICE,
      .choices = kind_protocols,
      .offset = offsetof(struct kind_port, protocol),
      .since = SCHEMA_0_2,
-     .help = "the transport protocol; a number may be listed once for each"},
+     .help = "a number may be listed once for each"},
     {.name = "appProtocol",
      .type = SCHEMA_CHOICE,
      .choices = app_protocols,
@@ -43,8 +42,7 @@ static const struct schema_field port_fields[] = {
      .no_restart = true,
      .offset = offsetof(struct kind_port, proxy),
      .since = SCHEMA_0_1,
-     .help = "pass the client's address by PROXY protocol (version 2) on connections through "
-             "virtual IPs"},
+     .help = "virtual IPs pass the client's address by PROXY protocol 2"},
     {.name = NULL},
 };
 
@@ -69,7 +67,7 @@ static const struct schema_field http_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_http, client_errors),
      .since = SCHEMA_0_4,
-     .help = "status 400 to 499 passes too, for a program without a page for health checks"},
+     .help = "status 400 to 499 passes too"},
     {.name = NULL},
 };
 
@@ -172,7 +170,7 @@ static const struct schema_field probe_fields[] = {
      .high = 600,
      .normal = 1,
      .offset = offsetof(struct kind_probe, probe.timeout_s),
-     .help = "the probe fails if it takes longer than this"},
+     .help = "the probe fails after this time"},
     {.name = "successThreshold",
      .type = SCHEMA_INTEGER,
      .low = 1,
@@ -243,7 +241,7 @@ static const struct schema_field spread_fields[] = {
      .high = 16,
      .normal = 1,
      .offset = offsetof(struct desired_spread, max_skew),
-     .help = "maximum difference in the number of instances between values of the label"},
+     .help = "the most by which the label's values may differ in instances"},
     {.name = "whenUnsatisfiable",
      .type = SCHEMA_CHOICE,
      .choices = unsatisfiables,
@@ -268,7 +266,7 @@ static const struct schema_field workload_spec_fields[] = {
     {.name = "singleton",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_workload, singleton),
-     .help = "at most one instance runs, even in a network split; it stops if it loses its lease"},
+     .help = "at most one instance runs, even in a network split"},
     {.name = "topologySpreadConstraints",
      .type = SCHEMA_LIST,
      .high = DESIRED_SPREAD_MAX,
@@ -298,8 +296,7 @@ static const struct schema_field workload_spec_fields[] = {
      .since = SCHEMA_0_7,
      .value_since = published_port_since,
      .offset = offsetof(struct kind_workload, published_ports),
-     .help = "ports of an image that the virtual IPs serve to the whole network, without a Route's "
-             "password"},
+     .help = "ports of an image that the virtual IPs serve without a password"},
     {.name = "startupProbe",
      .type = SCHEMA_OBJECT,
      .table = &probe_table,
@@ -343,8 +340,7 @@ static const struct schema_field workload_spec_fields[] = {
      .no_restart = true,
      .since = SCHEMA_0_7,
      .offset = offsetof(struct kind_workload, disk),
-     .help = "the disk of cluster.yaml for its data folder and its copies; another node uses a "
-             "disk of its own, and no SD card"},
+     .help = "the disk of cluster.yaml for its data; another node uses a disk of its own"},
     {.name = "data",
      .type = SCHEMA_CHOICE,
      .choices = data_choices,
@@ -353,19 +349,16 @@ static const struct schema_field workload_spec_fields[] = {
      .since = SCHEMA_0_2,
      .value_since = data_since,
      .offset = offsetof(struct kind_workload, data),
-     .help =
-         "keep: an instance runs only on the node that has its data folder; scratch: it moves "
-         "freely and may start with an empty folder; onceWritten: like keep once it has written a "
-         "file; auto: the same, but like keep from the start if it has a backup or shares its "
-         "folder"},
+     .help = "keep: it runs only where its data folder is; scratch: it may start anywhere, also "
+             "empty; onceWritten: keep from its first file; auto: the same, but from the start "
+             "with a backup or a shared folder"},
     {.name = "backup",
      .type = SCHEMA_OBJECT,
      .table = &kind_backup_table,
      .no_restart = true,
      .offset = offsetof(struct kind_workload, backup),
      .since = SCHEMA_0_1,
-     .help = "changes or declines the copies on another node; without it, kept data has hourly "
-             "backups and a current copy"},
+     .help = "changes the hourly backups and the current copy that kept data has"},
     {.name = "dataFormat",
      .type = SCHEMA_OBJECT,
      .table = &kind_data_format_table,
@@ -386,8 +379,7 @@ static const struct schema_field workload_spec_fields[] = {
      .no_restart = true,
      .offset = offsetof(struct kind_workload, write),
      .since = SCHEMA_0_7,
-     .help = "checks whether a ready server takes writes; a failure is reported, and restarts "
-             "nothing"},
+     .help = "checks whether a ready server takes writes; a failure is only reported"},
     {.name = NULL},
 };
 
@@ -439,7 +431,7 @@ static const struct schema_field cron_spec_fields[] = {
      .format = &format_time_zone,
      .no_restart = true,
      .offset = offsetof(struct kind_workload, schedule.time_zone),
-     .help = "time zone of the schedule, such as Europe/Berlin; default: Etc/UTC"},
+     .help = "the time zone of the schedule; default: Etc/UTC"},
     {.name = "retryLost",
      .type = SCHEMA_BOOLEAN,
      .no_restart = true,
@@ -466,8 +458,7 @@ static const struct schema_field cron_spec_fields[] = {
      .no_restart = true,
      .since = SCHEMA_0_6,
      .offset = offsetof(struct kind_workload, runs_alone),
-     .help = "also run while no majority of the nodes responds, as when one of two is off; only "
-             "the holder of the first virtual IP does"},
+     .help = "without a majority of the nodes, run on the holder of the first virtual IP"},
     {.name = NULL},
 };
 

@@ -67,7 +67,7 @@ static const struct schema_field offsite_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_memory,
      .offset = offsetof(struct desired_offsite, max_rate),
-     .help = "bytes per second that restic may upload, such as 2Mi; default: no limit"},
+     .help = "bytes per second that restic may upload; default: no limit"},
     {.name = NULL},
 };
 

@@ -165,8 +165,8 @@ static const struct schema_field mount_fields[] = {
      .type = SCHEMA_TEXT,
      .format = &format_not_empty,
      .offset = offsetof(struct kind_mount, revision),
-     .help = "any text; with it, each start brings this path of container.source to the project, "
-             "and a new text restarts the container"},
+     .help =
+         "each start brings this path of container.source to the project; a new text restarts it"},
     {.name = "readOnly",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_mount, is_read_only),
@@ -176,7 +176,7 @@ static const struct schema_field mount_fields[] = {
      .format = &format_tmpfs_options,
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_mount, options),
-     .help = "of a tmpfs, such as noexec,size=1048576; it is never larger than the memory limit"},
+     .help = "of a tmpfs, which never exceeds the memory limit"},
     {.name = "subpath",
      .type = SCHEMA_TEXT,
      .format = &format_mount_source,
@@ -209,8 +209,8 @@ static const struct schema_field container_fields[] = {
      .required = true,
      .format = &format_container_name,
      .offset = offsetof(struct kind_container, name),
-     .help = "the other containers reach its ports under this name, and what it writes outside its "
-             "mounts is in containers/NAME of the data folder"},
+     .help = "its name for the other containers, and for its files in containers/NAME of the data "
+             "folder"},
     {.name = "aliases",
      .type = SCHEMA_TEXTS,
      .high = CONTAINER_ALIASES_MAX,
@@ -238,7 +238,7 @@ static const struct schema_field container_fields[] = {
      .high = CONTAINER_MOUNTS_MAX,
      .table = &mount_table,
      .offset = offsetof(struct kind_container, mounts),
-     .help = "what it sees in place of the image's files; list an outer path before an inner one"},
+     .help = "what it sees in place of the image's files, outer paths first"},
     {.name = "revision",
      .type = SCHEMA_TEXT,
      .format = &format_not_empty,
@@ -247,8 +247,7 @@ static const struct schema_field container_fields[] = {
     {.name = "runsOnce",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_container, runs_once),
-     .help = "the containers that depend on it wait until it has exited with 0; use it with "
-             "restartPolicy: OnFailure"},
+     .help = "its dependents wait until it has exited with 0; use restartPolicy: OnFailure"},
     {.name = "stopsBefore",
      .type = SCHEMA_TEXTS,
      .high = CONTAINERS_MAX,
@@ -257,8 +256,8 @@ static const struct schema_field container_fields[] = {
      .no_restart = true,
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_container, stops_before),
-     .help = "workloads of its data folder that get their signal only after it has ended, if they "
-             "stop at the same time; those of dependsOn do anyway"},
+     .help = "workloads of its data folder that wait for its end when both stop, besides those of "
+             "dependsOn"},
     {.name = "readOnlyRoot",
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_8,
@@ -296,8 +295,7 @@ static const struct schema_field container_fields[] = {
      .unordered = true,
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_container, external_networks),
-     .help = "it knows the containers of linked apps that list one of these too by name, and "
-             "reaches their declared ports"},
+     .help = "it knows and reaches the containers of linked apps that list one of these too"},
     {.name = "internal",
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_8,
@@ -308,7 +306,7 @@ static const struct schema_field container_fields[] = {
      .format = &format_container_name,
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_container, network_of),
-     .help = "another container, whose address, localhost and settings for the network it has"},
+     .help = "another container, whose network it shares"},
     {.name = "dns",
      .type = SCHEMA_TEXTS,
      .high = CONTAINER_NAME_SERVERS_MAX,
@@ -350,7 +348,7 @@ static const struct schema_field container_fields[] = {
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_8,
      .offset = offsetof(struct kind_container, has_init),
-     .help = "its first process is Debian's tini, which passes signals on and collects orphans"},
+     .help = "its first process is Debian's tini"},
     {.name = "terminal",
      .type = SCHEMA_BOOLEAN,
      .since = SCHEMA_0_8,

@@ -23,7 +23,7 @@ static const struct schema_field ingress_fields[] = {
      .format = &format_apps,
      .unordered = true,
      .offset = offsetof(struct kind_ingress, from),
-     .help = "the apps that may connect, besides its own and those that are linked to it"},
+     .help = "the apps that may connect, besides its own and linked ones"},
     {.name = NULL},
 };
 
@@ -39,8 +39,7 @@ static const struct schema_field egress_fields[] = {
      .format = &format_apps,
      .unordered = true,
      .offset = offsetof(struct kind_egress, to),
-     .help = "links its app to these apps, as dependsOn and ${service:...} do, without waiting "
-             "for them"},
+     .help = "links its app to these apps, without waiting for them"},
     {.name = "homeNetwork",
      .type = SCHEMA_BOOLEAN,
      .normal = true,
@@ -57,12 +56,11 @@ static const struct schema_field egress_fields[] = {
      .format = &format_network,
      .unordered = true,
      .offset = offsetof(struct kind_egress, ip_blocks),
-     .help = "IPv4 addresses or networks that it may reach although homeNetwork or internet is "
-             "false"},
+     .help = "what it may reach although homeNetwork or internet is false"},
     {.name = "exceptBuild",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_egress, except_build),
-     .help = "its build may reach the internet although internet is false, to fetch dependencies"},
+     .help = "its build may reach the internet although internet is false"},
     {.name = "tunnel",
      .type = SCHEMA_BOOLEAN,
      .offset = offsetof(struct kind_egress, tunnel),
