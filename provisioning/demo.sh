@@ -8,29 +8,29 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(dirname "$here")
 # shellcheck source-path=SCRIPTDIR source=lab.sh
 . "$here/lab.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_lib.sh
-. "$here/demo_lib.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_monitoring.sh
-. "$here/demo_monitoring.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_recipes.sh
-. "$here/demo_recipes.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_k3s.sh
-. "$here/demo_k3s.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_apps.sh
-. "$here/demo_apps.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_example.sh
-. "$here/demo_example.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_shell.sh
-. "$here/demo_shell.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_cards.sh
-. "$here/demo_cards.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_image.sh
-. "$here/demo_image.sh"
-# shellcheck source-path=SCRIPTDIR source=demo_remote.sh
-. "$here/demo_remote.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/lib.sh
+. "$here/demo/lib.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/monitoring.sh
+. "$here/demo/monitoring.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/software.sh
+. "$here/demo/software.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/k3s.sh
+. "$here/demo/k3s.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/apps.sh
+. "$here/demo/apps.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/example.sh
+. "$here/demo/example.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/shell.sh
+. "$here/demo/shell.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/cards.sh
+. "$here/demo/cards.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/image.sh
+. "$here/demo/image.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/remote.sh
+. "$here/demo/remote.sh"
 
-# shellcheck source-path=SCRIPTDIR source=demo_checks.sh
-. "$here/demo_checks.sh"
+# shellcheck source-path=SCRIPTDIR source=demo/checks.sh
+. "$here/demo/checks.sh"
 
 PROGRAMS=(agentd agentctl agent-shim agent-seccomp agent-names agent-ship agent-k3s agent-kube agent-data agent-build agent-image agent-layers agent-cert query-limits.so alert-sender metrics-app rest-api batch-job log-generator "${MONITORING_PROGRAMS[@]}")
 
@@ -40,7 +40,7 @@ usage: provisioning/demo.sh [--check | --empty | --example | --monitoring | --k3
 
   (nothing)         builds, starts two Pis, bootstraps them, pushes an app, adds an image, waits for Ctrl-C
   --empty           the same without a commit, as after an installation: try ctl pi1 bootstrap
-  --example         the same with the manifests of provisioning/example in place of the app
+  --example         the same with the catalogue's web and batch, as plain manifests, in place of the app
   --monitoring      the example with a shop on a PostgreSQL pair, the order pipeline, Prometheus and Alertmanager
   --k3s             the example with Kubernetes on both Pis: a stand-in for k3s around its real programs
   --check           unattended: tests the example and a pushed app, exit status 0 or 1
@@ -259,7 +259,7 @@ make_folders() {
     cp "$build/bin/"agent-{reach,report,ssh-key} "$bin/"
     cp "$build/bin/agent-system" "$bin/" # it refuses to update this machine
     ! $k3s || cp "$build/bin/agent-software" "$bin/" # it installs k3s
-    prepare_recipes
+    prepare_software
     for pi in "${LAB_PIS[@]}"; do
         mkdir "$dir/$pi"
         [[ $command == check ]] || $example || insert_card "$pi"
@@ -425,7 +425,9 @@ run() {
         connect_clients
         check_all
         return
-    elif $empty; then
+    fi
+    start_registry || echo "The registry does not start, so the demo goes on without it: $dir/registry.log"
+    if $empty; then
         say_empty
         connect_clients
     elif $example; then

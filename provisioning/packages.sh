@@ -35,8 +35,10 @@ packages_of() {
         echo docker-registry podman gosu s6 wireguard-tools wireguard-go iptables python3-zeroconf unbound dbus-daemon dbus-bin
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt
         ;;
-    recipes) # what provisioning/recipes names, and the clients that its test uses
-        sed -n 's/^  packages: \[\(.*\)\].*/\1/p' "$(dirname "${BASH_SOURCE[0]}")"/recipes/*/*.yaml | tr -d ,
+    recipes) # what the catalogue's recipes name, and the clients that its test uses
+        sed -n 's/^  packages: \[\(.*\)\].*/\1/p' \
+            "$(dirname "${BASH_SOURCE[0]}")"/catalog/{c,dns,go,media,mqtt,navidrome,nodejs,python,redis,sign-in,wordpress}/*.yaml |
+            tr -d ,
         echo mosquitto-clients gcc libc6-dev golang-go "npm|nodejs" python3-pip python3-venv
         echo libapache2-mod-php php-cli php-pgsql php-sqlite3 composer # provisioning/languages/40-php.yaml
         echo redis-server python3-redis # the catalogue's Redis, and an app that uses it

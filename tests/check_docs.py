@@ -27,12 +27,12 @@ PAGE_PATH = re.compile(rb"\bdocs/[a-z0-9/-]+\.(?:md|png)")
 URL = re.compile(rb"https://\S+")
 # These may name pages that are gone. Their text goes into a cluster's repository, where a changed
 # comment would make an entry of the catalogue outdated, and its update restart a server.
-STORED_TEXT = re.compile(r"provisioning/(example|recipes)/.*/files/|.*/catalog/catalog\.c")
+STORED_TEXT = re.compile(r"provisioning/catalog/.*/files/|.*/catalog/catalog\.c")
 DIARY = re.compile(
     r"in another run of that day|was tried|of that morning|\b(?:at|At) [0-9a-f]{7}\b")
 COMMAND = re.compile(
     r"\bagentctl(?: -[qw]| (?:-o|--host|--timeout|--socket) \S+)* ([a-z][a-z0-9-]+)")
-SCRIPT = re.compile(r"(provisioning/|\./)((?:example/)?[a-z-]+\.(?:sh|py))\b")
+SCRIPT = re.compile(r"(provisioning/|\./)((?:demo/)?[a-z-]+\.(?:sh|py))\b")
 OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 END = re.compile(r"\s(?:#|--|\||&&|;)(?:\s|$)")  # of a command, or of the options that are its own
 FIGURES = ROOT / "docs/reference/figures.md"  # it names the commit of each run

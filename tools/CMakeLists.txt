@@ -3,16 +3,15 @@ file(GLOB language CONFIGURE_DEPENDS ${provisioning}/languages/[0-9]*.yaml)
 set(language_common ${provisioning}/languages/common.yaml)
 set(language_failure ${provisioning}/languages/failures.yaml)
 file(GLOB toolchain CONFIGURE_DEPENDS ${provisioning}/toolchains/*.yaml)
-set(first ${provisioning}/example/cluster.yaml ${provisioning}/first-commit/README.md
+set(first ${provisioning}/first-commit/cluster.yaml ${provisioning}/first-commit/README.md
           ${provisioning}/first-commit/front.yaml ${provisioning}/first-commit/welcome.yaml)
 foreach(table IN ITEMS language language_common language_failure toolchain first)
   list(APPEND embedded ${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c)
   covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c FORMAT table SYMBOL ${table}_file
                     HEADER tools/agentctl/generate/embedded.h FILES ${${table}})
 endforeach()
-file(GLOB_RECURSE catalog CONFIGURE_DEPENDS ${provisioning}/catalog/*.yaml ${provisioning}/example/apps/*
-     ${provisioning}/recipes/*)
-list(FILTER catalog EXCLUDE REGEX "/__pycache__/|/\\.[^/]*$|~$")
+file(GLOB_RECURSE catalog CONFIGURE_DEPENDS ${provisioning}/catalog/*)
+list(FILTER catalog EXCLUDE REGEX "/__pycache__/|/\\.[^/]*$|~$|/catalog/README\\.md$")
 list(APPEND embedded ${CMAKE_CURRENT_BINARY_DIR}/catalog_files.c)
 covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/catalog_files.c FORMAT table SYMBOL catalog_file BASE ${provisioning}
                   HEADER tools/agentctl/generate/embedded.h FILES ${catalog})

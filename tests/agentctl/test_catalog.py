@@ -11,6 +11,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from catalog_files import CATALOG, CLUSTER_YAML, copy_app, write_example
+
 PROGRAM = Path(sys.argv.pop(1)).resolve()
 PROVISIONING = Path(__file__).resolve().parents[2] / "provisioning"
 ENVIRONMENT = {
@@ -19,7 +22,7 @@ ENVIRONMENT = {
     "GIT_CONFIG_GLOBAL": os.devnull,
 }
 KEY = base64.b64encode(b"\x58" + b"\x66" * 31).decode()  # the base point of Ed25519
-CLUSTER = (PROVISIONING / "example/cluster.yaml").read_text().partition("  nodes:")[0]
+CLUSTER = CLUSTER_YAML.read_text().partition("  nodes:")[0]
 ACME = "  certificates: {acme: {email: ann@example.org}}\n"
 SIGN_IN = ("ISSUER=https://id.example.org CLIENT_ID=1 EMAIL=ann@example.org "
            "--seal OAUTH2_PROXY_CLIENT_SECRET")
@@ -79,15 +82,17 @@ class Catalog(unittest.TestCase):
         program.chmod(0o755)
         return program
 
-    def test_every_part_of_the_example_and_every_recipe_has_an_entry(self):
-        entries = "".join(path.read_text() for path in PROVISIONING.glob("catalog/*.yaml"))
-        for folder in (*PROVISIONING.glob("example/apps/*"), *PROVISIONING.glob("recipes/*")):
-            self.assertIn(f"\nfrom: {folder.relative_to(PROVISIONING)}\n", entries)
+    def test_each_folder_is_an_entry(self):
+        self.assertCountEqual(self.add("-o name").split(),
+                              [path.name for path in CATALOG.iterdir() if path.is_dir()])
+
+    def test_the_folders_are_valid_as_manifests_of_the_owner(self):
+        self.call(PROGRAM, "validate", write_example(self.folder / "example"))
 
     def test_add_and_password_replace_the_same_secret(self):
-        for path in PROVISIONING.glob("catalog/*.yaml"):
+        for path in CATALOG.glob("*/entry.yaml"):
             for name in re.findall(r"name: (\S+), key: htpasswd", path.read_text()):
-                self.assertEqual(name, f"{path.stem}-login")
+                self.assertEqual(name, f"{path.parent.name}-login")
 
     def test_all_entries_are_valid_together_and_switched_on(self):
         for name in self.add("-o name").split():
@@ -131,7 +136,7 @@ class Catalog(unittest.TestCase):
             self.assertFalse((self.clone / "apps/postgres").exists())
 
     def test_a_server_of_the_owner_that_is_off_is_not_linked(self):
-        shutil.copytree(PROVISIONING / "example/apps/postgres", self.clone / "apps/postgres")
+        copy_app("postgres", self.clone)
         self.commit({})
         self.assertIn("add postgres --for orders", self.add("orders"))
         self.assertNotIn("DATABASE_URL", self.read("orders/settings.yaml"))
@@ -183,8 +188,8 @@ class Catalog(unittest.TestCase):
         self.assertIn("only a generated", self.call(PROGRAM, "validate", ".", succeeds=False))
 
     def test_a_link_between_apps_of_the_example(self):
-        for app in ("example/apps/postgres", "recipes/c"):
-            shutil.copytree(PROVISIONING / app, self.clone / "apps" / Path(app).name)
+        for app in ("postgres", "c"):
+            copy_app(app, self.clone)
         server = self.read("postgres/postgres.yaml").replace("replicas: 0", "replicas: 1")
         self.commit({"apps/postgres/postgres.yaml": re.sub(".*onChange: Hook.*", "", server)})
         self.assertIn("older example", self.add("postgres --for c", succeeds=False))
@@ -305,7 +310,7 @@ class Catalog(unittest.TestCase):
         self.assertEqual(self.read("smartbiz/settings.yaml"), "mine")
 
     def test_it_uses_a_server_of_the_owners(self):
-        shutil.copytree(PROVISIONING / "example/apps/postgres", self.clone / "apps/postgres")
+        copy_app("postgres", self.clone)
         self.commit({})
         self.assertIn("the name postgres is taken", self.add("smartbiz", succeeds=False))
         self.call("env", f"PATH={PROGRAM.parent}:{os.environ['PATH']}", "KEYS=../keys",

@@ -62,7 +62,7 @@ class Imports(unittest.TestCase):
         self.top = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.app, self.clone = self.top / "case/shop", self.top / "case/flock"
         self.commit(self.top / "empty",
-                    {"cluster.yaml": (ROOT / "provisioning/example/cluster.yaml").read_text()})
+                    {"cluster.yaml": (ROOT / "provisioning/first-commit/cluster.yaml").read_text()})
 
     def start(self, files: Files) -> None:
         shutil.rmtree(self.top / "case", ignore_errors=True)

@@ -26,7 +26,7 @@ class Settings(unittest.TestCase):
         self.settings = self.clone / "apps/shop/settings.yaml"
         self.clone.mkdir()
         self.app.mkdir()
-        shutil.copy(ROOT / "provisioning/example/cluster.yaml", self.clone)
+        shutil.copy(ROOT / "provisioning/first-commit/cluster.yaml", self.clone)
         (self.app / "go.mod").write_text("module shop\n\ngo 1.22\n")
         self.commit(self.clone)
 

@@ -24,7 +24,7 @@ from older_verbs import OLDER_COMMAND
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 import powershell
 
-RULES = "provisioning/example/apps/monitoring/files/alerts.yml"
+RULES = "provisioning/catalog/prometheus/files/alerts.yml"
 # They write shell scripts and the manual page.
 NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
 # They write web pages and the manual page.

@@ -200,7 +200,7 @@ def measure_idle(report, flock, quick):
             "bytes/s",
             peer=worst(rates, "serf"),
         )
-    say("git push of provisioning/example, without its cron workload")
+    say("git push of the example, without its cron workload")
     flock.push_example(without=[CRON_FILE])
     _, holder = await_true(10, "an owner of the address", flock.vip)
     say(f"Idle, {holder} holds an address, three instances run and are probed: {seconds} s")

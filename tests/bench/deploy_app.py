@@ -51,7 +51,7 @@ class App:
         """Returns the seconds from the first of the two commands until the app answers."""
         self.own.mkdir()
         Path(self.flock.work).mkdir()
-        shutil.copy(Path(ROOT, "provisioning/recipes/c/src/hello.c"), self.own)
+        shutil.copy(Path(ROOT, "provisioning/catalog/c/src/hello.c"), self.own)
         (self.own / "Makefile").write_text("hello: hello.c\n")
         self.git(self.own, "init", "-q", "-b", "main")
         self.git(self.own, "add", ".")

@@ -19,6 +19,7 @@ from report import PATIENCE
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))
+from catalog_files import write_example
 from control_groups import remove_groups
 from polling import Timeout, eventually
 from reachable import for_every_user
@@ -294,7 +295,7 @@ class Flock:
             file.write(text)
 
     def push_example(self, without=()):
-        shutil.copytree(os.path.join(ROOT, "provisioning", "example"), self.work)
+        write_example(Path(self.work))
         for path in without:
             os.remove(os.path.join(self.work, path))
         self.clone()

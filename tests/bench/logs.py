@@ -55,7 +55,7 @@ def workload(name: str, command: list[str]) -> str:
 
 def begin(flock: Flock, server: str) -> None:
     own = shutil.copy(server, flock.bin)  # where workloads may look
-    document = Path(ROOT, "provisioning/example/apps/logs/victorialogs.yaml").read_text()
+    document = Path(ROOT, "provisioning/catalog/logs/victorialogs.yaml").read_text()
     flock.clone()
     flock.write("cluster.yaml", CLUSTER)
     flock.write("apps/logs/victorialogs.yaml", document.replace(

@@ -6,7 +6,6 @@ import argparse
 import json
 import os
 import re
-import shutil
 import subprocess
 import time
 import urllib.parse
@@ -14,9 +13,9 @@ from pathlib import Path
 from typing import Any
 
 from flock import ROOT, Failed, Flock, Pi, await_true
+from catalog_files import write_example
 from report import SMOKE, Report, parse_options, run_main
 
-EXAMPLE = Path(ROOT, "provisioning/example")
 WEB = ("apps/batch/batch-job.yaml",)  # runs each minute: nothing is idle then
 HEAVY = ("postgres", "smartbiz", "rabbitmq", "orders")
 MONITORING = "monitoring"
@@ -151,7 +150,7 @@ def main() -> int:
     options = parse_options(parser)
     report = Report("monitoring", ROOT)
     with Flock("monitoring", options.build) as flock:
-        shutil.copytree(EXAMPLE, flock.work)
+        write_example(Path(flock.work))
         cluster = Path(flock.work, "cluster.yaml")
         text = re.sub(r"(name: pi2\n *labels: {)", r'\1data: "true", ', cluster.read_text())
         # On a busy machine RabbitMQ alone takes a minute to start, and its clients wait for it.

@@ -6,14 +6,13 @@ import os
 import signal
 import subprocess
 import time
-from pathlib import Path
 
 from flock import Failed, await_true, written_bytes
+from catalog_files import CLUSTER_YAML, FRONT_YAML, read_app
 
 GOAL_DAY = 2e6  # bytes of a day on which nothing happens
 EVENTS = 5  # killed processes
 SAMPLE_S = 60
-EXAMPLE = Path(__file__).resolve().parents[2] / "provisioning/example"
 
 
 def written_by_all(pi):
@@ -95,8 +94,9 @@ def commits(flock):
 
 
 def measure(flock, minutes, report, say):
-    for file in [EXAMPLE / "cluster.yaml", *EXAMPLE.glob("apps/web/*.yaml")]:
-        flock.write(str(file.relative_to(EXAMPLE)), file.read_text())
+    for path, text in {"cluster.yaml": CLUSTER_YAML.read_text(), **read_app("web"),
+                       "apps/web/vip.yaml": FRONT_YAML.read_text()}.items():
+        flock.write(path, text)
     flock.commit("the web example")
     flock.push()
     await_true(60, "the flock to be healthy", flock.healthy)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import yaml
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "provisioning/example/cluster.yaml"
+EXAMPLE = Path(__file__).resolve().parents[2] / "provisioning/first-commit/cluster.yaml"
 TEMPLATE = """\
 apiVersion: covey.dev/v1
 kind: Cluster

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Edits DIR, a copy of provisioning/example, as an owner would who maintains its manifests by hand:
+# Edits DIR, which has apps of tests/lib/catalog_files.py, as an owner would who maintains its manifests by hand:
 # enables those of its apps that need a password. It seals the passwords, and prints them once.
 #
 #   enable_example.sh DIR APP... [--pair]      with --pair, PostgreSQL runs on two Pis

@@ -20,6 +20,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import steps
+from catalog_files import copy_app
 from cluster_yaml import CLUSTER, OLD_DEFAULTS
 from control_groups import remove_groups
 from documents import VIP, fixture, http_workload, workload
@@ -393,9 +394,8 @@ class Flock:
 
     def switch_on(self, *apps):
         """Copies apps of the example into the working copy and switches them on."""
-        example = ROOT / "provisioning/example"
         for app in apps:
-            shutil.copytree(example / "apps" / app, self.desired / "apps" / app)
+            copy_app(app, self.desired)
         self.keys = self.folder / "flock.keys"
         self.keys.write_text(self.must(self.pi1, "secret", "keys").stdout)
         return self.run_switch_on(*apps)

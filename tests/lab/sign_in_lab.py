@@ -108,7 +108,7 @@ class Provider(http.server.ThreadingHTTPServer):
     def recipe(self):
         """The files of the recipe after its steps 1 to 4, for the domain apps.lan. The lab has no
         Go module proxy, so a download takes the place of the build."""
-        folder = flock.ROOT / "provisioning/recipes/sign-in"
+        folder = flock.ROOT / "provisioning/catalog/sign-in"
         text = (folder / "sign-in.yaml").read_text(encoding="utf-8")
         download = {"name": "release", "url": f"{ISSUER}/release.tar"}
         download["sha256"] = hashlib.sha256(self.release).hexdigest()

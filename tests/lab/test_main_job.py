@@ -7,8 +7,8 @@ from https_lab import fetch_ca
 from test_https import Pis
 
 SOURCE = "apps/hello/src/hello.c"
-MANIFEST = (flock.ROOT / "provisioning/recipes/c/hello.yaml").read_text()
-PROGRAM = (flock.ROOT / "provisioning/recipes/c/src/hello.c").read_text()
+MANIFEST = (flock.ROOT / "provisioning/catalog/c/hello.yaml").read_text()
+PROGRAM = (flock.ROOT / "provisioning/catalog/c/src/hello.c").read_text()
 
 
 class MainJob(flock.FlockTest):

@@ -7,6 +7,7 @@ import urllib.parse
 from typing import Any
 
 import flock
+from catalog_files import FRONT_YAML
 from flock import eventually
 from test_alerts import HTTP, People, serve
 from test_secret import Flock
@@ -21,7 +22,6 @@ class Monitoring(flock.FlockTest):
     def prepare(cls) -> None:
         serve(cls.flock, HTTP, http.server.ThreadingHTTPServer, People)
         cls.flock.switch_on("monitoring", "alerts")
-        example = flock.ROOT / "provisioning/example/apps"
         settings = "apps/monitoring/files/prometheus.yml"
         quick = (cls.flock.desired / settings).read_text()
         quick = quick.replace("_interval: 30s", "_interval: 1s")
@@ -31,7 +31,7 @@ class Monitoring(flock.FlockTest):
             hooks[document] = (cls.flock.desired / document).read_text().replace(
                 "  env:\n", f"  env:\n    - {{name: WEBHOOK_URL, value: {at}}}\n")
         cls.flock.push({"cluster.yaml": CLUSTER, settings: quick, **hooks,
-                        "apps/web/vip.yaml": (example / "web/vip.yaml").read_text()})
+                        "apps/web/vip.yaml": FRONT_YAML.read_text()})
 
     def ask(self, port: int, path: str, **query: str) -> Any:
         """What the server on pi2 answers a member; None: it does not yet."""

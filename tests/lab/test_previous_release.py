@@ -71,17 +71,17 @@ class PreviousRelease(flock.FlockTest):
         for source, copy in ((RELEASE / "bin", cls.old), (flock.programs, cls.new)):
             shutil.copytree(source, copy, ignore=shutil.ignore_patterns("test_*", "fuzz_*"))
             flock.run("chmod", "-R", "go=rX", copy)
-        flock.programs, postgres_lab.EXAMPLE = cls.old, RELEASE / "example"
+        flock.programs = cls.old
         flock.leases = flock.LONG_LEASES
         super().setUpClass()
 
     @classmethod
     def prepare(cls):
         pis = cls.flock
-        cluster = (postgres_lab.EXAMPLE / "cluster.yaml").read_text()
+        cluster = (RELEASE / "example" / "cluster.yaml").read_text()
         cluster = cluster.replace("sync: {", f"sync: {{healthTimeoutSeconds: {START_S}, ")
         pis.apply({"cluster.yaml": cluster.replace("zone: shelf", 'zone: shelf, data: "true"')})
-        shutil.copytree(postgres_lab.EXAMPLE, pis.desired, dirs_exist_ok=True,
+        shutil.copytree(RELEASE / "example", pis.desired, dirs_exist_ok=True,
                         ignore=shutil.ignore_patterns("cluster.yaml"))
         said = pis.type_switch_on("postgres", *APPS, "--pair")
         assert said.returncode == 0, said.stdout + said.stderr

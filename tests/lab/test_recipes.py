@@ -3,7 +3,6 @@
 import hashlib
 import json
 import re
-import shutil
 import subprocess
 import sys
 import tarfile
@@ -13,9 +12,9 @@ import zipfile
 import data_lab
 import flock
 import own_mounts
+from catalog_files import CATALOG, copy_app
 from flock import ROOT, eventually, run
 
-RECIPES = ROOT / "provisioning/recipes"
 WAIT_S = 240
 BROWSE = """<?xml version="1.0"?>
 <s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/"><s:Body>
@@ -52,7 +51,7 @@ class Recipes(data_lab.DataTest):
         cls.address = cls.address.partition("/")[0]
 
     def push(self, recipe: str, changes: dict | None = None):
-        shutil.copytree(RECIPES / recipe, self.flock.desired / "apps" / recipe)
+        copy_app(recipe, self.flock.desired)
         commit = self.flock.write(changes or {})
         pushed = self.flock.push_head()
         self.assertEqual(pushed.returncode, 0, pushed.stderr)
@@ -178,7 +177,7 @@ class Recipes(data_lab.DataTest):
         host = flock.ADDRESS["client"]
         url = f"http://{host}:8099/release.tar.gz"
         checksum = hashlib.sha256((site / "release.tar.gz").read_bytes()).hexdigest()
-        manifest = (RECIPES / "navidrome/navidrome.yaml").read_text()
+        manifest = (CATALOG / "navidrome/navidrome.yaml").read_text()
         manifest = re.sub(r"[0-9a-f]{64}", checksum, re.sub(r"https://\S+", url, manifest))
         with subprocess.Popen(["nsenter", f"--net=/run/netns/{self.flock.prefix}-client",
                                sys.executable, "-m", "http.server", "--bind", host,

@@ -5,17 +5,16 @@ import json
 import shutil
 
 import flock
-from flock import ROOT, eventually
+from catalog_files import CATALOG, read_app
+from flock import eventually
 
-EXAMPLE = ROOT / "provisioning/example/apps"
 CLUSTER = flock.CLUSTER.replace("{disk: ssd}", '{disk: ssd, data: "true"}')
 PASSWORD = "p@ss/w:rd"  # it goes by the environment, so no URL has to quote it
 
 
 def example():
     """The documents of the example, switched on, with a backup each minute."""
-    files = {f"apps/{path.relative_to(EXAMPLE)}": path.read_text()
-             for app in ("postgres", "smartbiz") for path in (EXAMPLE / app).rglob("*") if path.is_file()}
+    files = read_app("postgres") | read_app("smartbiz")
     for name, variable in (("postgres", "POSTGRES_PASSWORD"), ("smartbiz", "PGPASSWORD")):
         document = f"apps/{name}/{name}.yaml"
         files[document] = (files[document].replace("replicas: 0", "replicas: 1")
@@ -59,7 +58,7 @@ class SmartBiz(flock.FlockTest):
                       "DROP TABLE articles, customers, orders, order_lines, stock_movements, audit, "
                       "idempotency_keys, schema_migrations CASCADE")
         self.assertIn("the database has lost its tables", ask(f"{where}/api/articles/{made['id']}"))
-        script = EXAMPLE / "postgres/files/backup.sh"
+        script = CATALOG / "postgres/files/backup.sh"
         self.database("env", f"HOME={self.pi2.folder}", "POSTGRES_USER=covey", "POSTGRES_DB=covey",
                       f"POSTGRES_PASSWORD={PASSWORD}", "sh", str(script), "restore",
                       f"{flock.ADDRESS['pi1']}:5432", str(dump))

@@ -3,10 +3,10 @@
 import shutil
 
 import flock
-from flock import ROOT, eventually
+from catalog_files import CATALOG
+from flock import eventually
 from own_source import use_source
 
-EXAMPLE = ROOT / "provisioning/example"
 
 
 class Source(flock.FlockTest):
@@ -25,7 +25,7 @@ class Source(flock.FlockTest):
 
     def test_rest_api_is_changed_and_changed_back(self):
         desired = self.flock.desired
-        shutil.copy(EXAMPLE / "apps/web/rest-api.yaml", desired / "apps/web")
+        shutil.copy(CATALOG / "web/rest-api.yaml", desired / "apps/web")
         use_source(flock.programs, desired, "apps/web/rest-api.yaml", "rest-api")
         # As Git for Windows commits it without core.autocrlf.
         for path in (desired / "src/rest-api").iterdir():
@@ -33,7 +33,7 @@ class Source(flock.FlockTest):
             path.write_text(text, newline="\r\n")
         self.deploy({})
         eventually(lambda: '"openapi"' in self.get(5000, "/mine"), "the changed line is not served")
-        shutil.copy(EXAMPLE / "apps/web/rest-api.yaml", desired / "apps/web")
+        shutil.copy(CATALOG / "web/rest-api.yaml", desired / "apps/web")
         self.deploy({})
         eventually(lambda: '"openapi"' in self.get(5000, "/openapi.json"), "the change stays")
 

@@ -1,17 +1,16 @@
 """PostgreSQL of Debian's package, from the example's documents, as a workload."""
 
 import flock
-from flock import ROOT, eventually
+from catalog_files import read_app
+from flock import eventually
 
-EXAMPLE = ROOT / "provisioning/example/apps"
 CLUSTER = flock.CLUSTER.replace("{disk: sd}", '{disk: sd, data: "true"}')
 PASSWORD = "it's a \\\"secret\\\""  # as it stands in YAML; a shell and SQL might stumble over it
 
 
 def example(app):
     """The documents of the example, switched on."""
-    files = {f"apps/{app}/{path.relative_to(EXAMPLE / app)}": path.read_text()
-             for path in (EXAMPLE / app).rglob("*") if path.is_file()}
+    files = read_app(app)
     document = f"apps/{app}/{app}.yaml"
     files[document] = (files[document].replace("replicas: 0 # on: 1", "replicas: 1")
                        .replace("  ports:", f'    - {{name: {app.upper()}_PASSWORD, value: "{PASSWORD}"}}\n'

@@ -7,9 +7,10 @@ import shutil
 from pathlib import Path
 
 import flock
+from catalog_files import CATALOG
 from flock import eventually, http_workload
 
-EXAMPLE = flock.ROOT / "provisioning/example/apps/tunnels/tunnels.yaml"
+MANIFESTS = [CATALOG / f"{name}/{name}.yaml" for name in ("tunnel", "named-tunnel")]
 NAME = r"https://words-\d+\.trycloudflare\.com"
 TOKEN = base64.b64encode(b'{"a":"account","s":"c2VjcmV0","t":"tunnel"}').decode()
 
@@ -19,7 +20,8 @@ class Tunnel(flock.FlockTest):
     def prepare(cls) -> None:
         program = cls.flock.folder / "cloudflared"
         shutil.copy(Path(__file__).with_name("cloudflared"), program)
-        text = EXAMPLE.read_text().replace("replicas: 0", "replicas: 1")
+        text = "---\n".join(path.read_text() for path in MANIFESTS)
+        text = text.replace("replicas: 0", "replicas: 1")
         text = text.replace("# - {name: TUNNEL_TOKEN", "- {name: TUNNEL_TOKEN")
         text = re.sub(r"periodSeconds: \d+", "periodSeconds: 1", text)
         sealed = cls.flock.must(cls.pi1, "secret", "seal", "tunnel", "token", input=TOKEN).stdout

@@ -1,5 +1,5 @@
 # promtool test rules: what fires, and that nothing does while all is well.
-rule_files: [../../provisioning/example/apps/monitoring/files/alerts.yml]
+rule_files: [../../provisioning/catalog/prometheus/files/alerts.yml]
 evaluation_interval: 30s
 tests:
   - name: all is well

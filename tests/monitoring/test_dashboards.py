@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -15,8 +16,10 @@ from unittest import mock
 import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
-APPS = ROOT / "provisioning/example/apps"
-FILES = APPS / "grafana/files"
+sys.path.insert(0, str(ROOT / "tests/lib"))
+from catalog_files import CATALOG, write_example  # noqa: E402
+
+FILES = CATALOG / "grafana/files"
 WIDTH = 24  # of Grafana's grid
 # Title, panels, seconds between refreshes: as people know them.
 KNOWN = {"Web Server Metrics": (8, "30s"), "RabbitMQ & Order Pipeline": (20, "10s"),
@@ -41,7 +44,7 @@ class Dashboards(unittest.TestCase):
             found[board["title"]] = panels, board["refresh"]
         self.assertEqual(found, KNOWN)
         self.assertEqual(len({board["uid"] for board in self.boards.values()}), len(KNOWN))
-        document = (APPS / "grafana/grafana.yaml").read_text()
+        document = (CATALOG / "grafana/grafana.yaml").read_text()
         of_k3s = (ROOT / "docs/reference/k3s/running.md").read_text()
         for name in self.boards:
             self.assertIn(f"path: dashboards/{name}, source: {name}", document)
@@ -70,7 +73,7 @@ class Dashboards(unittest.TestCase):
         """A rule whose metric nobody has never fires."""
         told = "".join(file.read_text() for folder in ("agent", "workloads")
                        for file in (ROOT / folder).rglob("*.c"))
-        rules = (APPS / "monitoring/files/alerts.yml").read_text()
+        rules = (CATALOG / "prometheus/files/alerts.yml").read_text()
         names = set(re.findall(r"\b(?:covey|smartbiz|payments)_\w+", rules))
         self.assertGreater(len(names), 15)
         self.assertEqual([name for name in sorted(names) if f'"{name}"' not in told], [])
@@ -87,7 +90,7 @@ class Sources(unittest.TestCase):
         (self.home / "agentctl").write_text("#!/bin/sh\ncat >/dev/null\n")
         (self.home / "agentctl").chmod(0o755)
         self.enterContext(mock.patch.dict(os.environ, PATH=f"{self.home}:{os.environ['PATH']}"))
-        document = next(yaml.safe_load_all((APPS / "grafana/grafana.yaml").read_text()))
+        document = next(yaml.safe_load_all((CATALOG / "grafana/grafana.yaml").read_text()))
         for file in document["spec"]["files"]:
             (self.home / file["path"]).parent.mkdir(exist_ok=True)
             shutil.copy(FILES / file["source"], self.home / file["path"])
@@ -127,8 +130,8 @@ class Sources(unittest.TestCase):
 
     def test_switching_on_leads_logs_there(self) -> None:
         for app, server in (("logs", "victorialogs"), ("loki", "loki")):
-            copy = shutil.copytree(APPS.parent, self.home / app)
-            subprocess.check_output([APPS.parents[2] / "tests/lab/enable_example.sh", copy, app])
+            copy = write_example(self.home / app)
+            subprocess.check_output([ROOT / "tests/lab/enable_example.sh", copy, app])
             cluster = yaml.safe_load((copy / "cluster.yaml").read_text())
             self.assertEqual(cluster["spec"]["logsTo"], server)
             grafana = next(yaml.safe_load_all((copy / "apps/grafana/grafana.yaml").read_text()))
@@ -142,12 +145,12 @@ class Sources(unittest.TestCase):
 
     def test_grafana_waits_for_nobody(self) -> None:
         """A reference to a service holds a start until that is ready."""
-        for file in (APPS / "grafana/grafana.yaml", FILES / "sources.conf"):
+        for file in (CATALOG / "grafana/grafana.yaml", FILES / "sources.conf"):
             self.assertNotRegex(file.read_text(), r"\$\{service:[a-z]|dependsOn")
 
     def test_loki_is_a_good_guest(self) -> None:
         """All that it keeps is below HOME; it keeps two days, and calls nobody."""
-        text = (APPS / "loki/files/loki.conf").read_text()
+        text = (CATALOG / "loki/files/loki.conf").read_text()
         settings = yaml.safe_load(text.replace("${HOME}", "/home").replace("${PORT}", "3100"))
         self.assertEqual(settings["server"]["http_listen_port"], 3100)
         self.assertEqual(settings["server"]["grpc_listen_address"], "127.0.0.1")

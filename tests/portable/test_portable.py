@@ -11,6 +11,9 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/lib"))
+from catalog_files import CATALOG, CLUSTER_YAML, EXAMPLE_APPS, copy_app, write_example  # noqa: E402
+
 NATIVE, OTHER = sys.argv[1:2], sys.argv[2:]
 # What the documents of accepted.yaml refer to.
 CLUSTER = ("{apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: c}, "
@@ -38,12 +41,12 @@ class PortableTest(unittest.TestCase):
         return sum(" accepted:" in line for line in native)
 
     def test_the_example(self):
-        self.assertEqual(self.compare("commit", ROOT / "provisioning/example"), 1)
+        self.assertEqual(self.compare("commit", write_example(self.folder)), 1)
 
     def test_the_recipes(self):
-        for recipe in (ROOT / "provisioning/recipes").iterdir():
-            shutil.copytree(recipe, self.folder / recipe.name / "apps" / recipe.name)
-            shutil.copy(ROOT / "provisioning/example/cluster.yaml", self.folder / recipe.name)
+        for name in {path.parent.name for path in CATALOG.glob("*/entry.yaml")} - set(EXAMPLE_APPS):
+            copy_app(name, self.folder / name)
+            shutil.copy(CLUSTER_YAML, self.folder / name)
         self.assertGreater(self.compare("commit", *self.folder.iterdir()), 5)
 
     def test_boundary_values_in_manifests(self):

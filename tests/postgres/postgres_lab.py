@@ -21,11 +21,11 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lab"))
 import flock
 import test_secret
+from catalog_files import copy_app
 from data_lab import shrink_shop
 from flock import ROOT, Pi, eventually, run
 from pair_lab import FAILOVER_LEASES  # noqa: F401 (for the tests beside this file)
 
-EXAMPLE = ROOT / "provisioning/example"
 DOCUMENT = "apps/postgres/postgres.yaml"
 CLUSTER = flock.CLUSTER.replace("{disk: ssd}", '{data: "true"}')
 SETTLE_S = 180
@@ -77,7 +77,7 @@ class Cluster(test_secret.Flock):
 
     def copy_example(self, *apps: str) -> None:
         for app in apps:
-            shutil.copytree(EXAMPLE / "apps" / app, self.desired / "apps" / app)
+            copy_app(app, self.desired)
 
     def type_switch_on(self, *words: str) -> subprocess.CompletedProcess:
         return run(

@@ -176,7 +176,7 @@ class WithServers(unittest.TestCase):
         cls.folder.chmod(0o755)
         (cls.folder / "tmp").mkdir()
         (cls.folder / "tmp").chmod(0o1777)
-        shutil.copytree(ROOT / "provisioning/example/apps/postgres/files", cls.folder / "files")
+        shutil.copytree(ROOT / "provisioning/catalog/postgres/files", cls.folder / "files")
 
     @classmethod
     def add_server(cls, name: str) -> Server:

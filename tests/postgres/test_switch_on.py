@@ -3,7 +3,7 @@
 import shutil
 import tarfile
 
-from postgres_lab import CLUSTER, DOCUMENT, EXAMPLE, ROOT, SETTLE_S, Cluster, eventually, flock
+from postgres_lab import CLUSTER, DOCUMENT, ROOT, SETTLE_S, Cluster, eventually, flock
 
 
 class SwitchOn(flock.FlockTest):
@@ -19,7 +19,8 @@ class SwitchOn(flock.FlockTest):
         cls.single = cls.flock.push({})
         cls.flock.sql("CREATE TABLE IF NOT EXISTS t AS SELECT 'single' AS a", cls.pi1.address)
         shutil.copy(
-            EXAMPLE / "apps/postgres/files/pair.sh", cls.flock.desired / "apps/postgres/files"
+            ROOT / "provisioning/catalog/postgres/files/pair.sh",
+            cls.flock.desired / "apps/postgres/files"
         )
 
     def await_gateway(self, verdict: str) -> None:

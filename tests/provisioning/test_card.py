@@ -75,7 +75,7 @@ class Card(unittest.TestCase):
     def copy_scripts(self) -> Path:
         """card.py and what it needs, without Covey's source."""
         return shutil.copytree(ROOT / "provisioning", self.home / "covey/provisioning",
-                               ignore=shutil.ignore_patterns("example", "recipes", "__pycache__"))
+                               ignore=shutil.ignore_patterns("catalog", "__pycache__"))
 
     def refused(self, card: Path, *options: str, word: str, text: str = PASSPHRASE) -> None:
         before = sorted(card.rglob("*")) if card.exists() else []

@@ -107,7 +107,7 @@ class Software(unittest.TestCase):
         self.assertEqual(list(Path("/etc/apt").rglob("covey-*")), [])
         self.assertIn("grafana 3.1 is installed", software("grafana").stdout)
         # The example finds it with the PATH that workloads have.
-        files = ROOT / "provisioning/example/apps/grafana/files"
+        files = ROOT / "provisioning/catalog/grafana/files"
         started = run("/bin/sh", files / "grafana.sh", env={
             "PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(HOME), "CONFIG_DIR": str(files),
             "PORT": "3000"})

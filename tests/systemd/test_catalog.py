@@ -9,8 +9,8 @@ import yaml
 from test_install import HOME, PIS, ROOT, TwoPis, main, on_pc, type_in
 
 PROVISIONING = ROOT / "provisioning"
-ENTRIES = {path.stem: yaml.safe_load(path.read_text())
-           for path in sorted(PROVISIONING.glob("catalog/*.yaml"))}
+ENTRIES = {path.parent.name: yaml.safe_load(path.read_text())
+           for path in sorted(PROVISIONING.glob("catalog/*/entry.yaml"))}
 # What an entry refuses to be added without.
 ARGUMENTS = {"alerts": "WEBHOOK_URL=http://10.77.0.100:8000/", "media": "--node pi1"}
 # It runs on the PC, because the sender of alerts is ready only while it can deliver them.
@@ -36,7 +36,8 @@ def collect(value, key):
 def read_documents(name):
     """An entry with its manifests, and the same for the entries that it needs."""
     entry = ENTRIES[name]
-    paths = PROVISIONING.glob(f"{entry['from']}/*.yaml") if "from" in entry else []
+    paths = [path for path in PROVISIONING.glob(f"catalog/{name}/*.yaml")
+             if path.name != "entry.yaml"]
     return [entry, [list(yaml.safe_load_all(path.read_text())) for path in paths],
             [read_documents(needed) for needed in entry.get("needs", [])]]
 

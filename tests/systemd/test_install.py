@@ -20,6 +20,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/lib"))
+from catalog_files import write_example  # noqa: E402
 from polling import eventually  # noqa: E402
 
 PIS = ROOT / "tests/systemd/pis"
@@ -183,7 +184,7 @@ class TwoPis(unittest.TestCase):
 class Install(TwoPis):
     def test_the_example_answers_on_the_virtual_ip(self):
         self.install()
-        shutil.copytree(ROOT / "provisioning/example", HOME / "cluster")
+        write_example(HOME / "cluster")
         make_repository("cluster")
         type_in(HOME / "cluster", "git push covey@pi1.local:flock.git main\n")
         address = eventually(lambda: re.search(r"10\.77\.0\.2\d\d", on_pc(

@@ -1,5 +1,5 @@
 /* The names and summaries of alerts that also have a Prometheus rule
- * (provisioning/example/apps/monitoring) match that rule, so that users see them once. */
+ * (provisioning/catalog/prometheus) match that rule, so that users see them once. */
 #include "agent/core/health/conditions.h"
 
 #include <assert.h>

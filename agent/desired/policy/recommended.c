@@ -5,7 +5,7 @@
 
 #include "agent/desired/yaml/schema.h"
 
-/* unit.protections compares this with provisioning/example/cluster.yaml. */
+/* unit.protections compares this with provisioning/first-commit/cluster.yaml. */
 static const struct recommended_setting settings[] = {
     {"defaults", "data", "keep", "a workload with one replica stays with the files that it writes"},
     {"defaults", "updateOrder", "StartFirst",

@@ -179,35 +179,6 @@ static void a_folder_that_is_missing_is_named(void **state)
     assert_string_equal(err.text, "open /nowhere/at/all: No such file or directory");
 }
 
-/* provisioning/example must stay a valid desired state that shows what there is. */
-static void the_example_is_accepted(void **state)
-{
-    const struct desired_file *files;
-    struct desired *desired;
-    struct os_tree *tree;
-    struct err err = {0};
-    size_t count;
-    (void)state;
-
-    if (os_tree_read(PROVISIONING "/example", &tree, &err) != 0)
-        fail_msg("%s", err.text);
-    files = os_tree_files(tree, &count);
-    if (desired_parse("", files, count, &desired, NULL, &err) != 0)
-        fail_msg("%s", err.text);
-    os_tree_free(tree);
-    assert_string_equal(desired_workload(desired, "postgres")->user, "postgres");
-    assert_int_equal(desired_workload(desired, "rabbitmq")->replicas, 0);
-    assert_int_equal(desired_workload(desired, "smartbiz-api")->replicas, 0);
-    assert_true(desired_workload(desired, "postgres-backup")->schedule.suspend);
-    assert_int_equal(desired_workload(desired, "rest-api")->replicas, 2);
-    assert_int_equal(desired_workload(desired, "rest-api")->listen, DESIRED_LISTEN_ALL);
-    assert_true(desired_workload(desired, "batch-job")->cron);
-    assert_non_null(desired_workload(desired, "metrics-app"));
-    assert_int_equal(desired->vip_count, 1);
-    assert_memory_equal(desired->pool_first.ip, ((uint8_t[]){10, 77, 0, 210}), 4);
-    desired_free(desired);
-}
-
 /* provisioning/agent.yaml says of every key what it is where nothing is said. */
 static void the_shipped_configuration_holds_the_defaults(void **state)
 {
@@ -254,7 +225,6 @@ int main(void)
                                         remove_top),
         cmocka_unit_test_setup_teardown(folders_end_somewhere, make_top, remove_top),
         cmocka_unit_test(a_folder_that_is_missing_is_named),
-        cmocka_unit_test(the_example_is_accepted),
         cmocka_unit_test(the_shipped_configuration_holds_the_defaults),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,13 +8,13 @@ struct embedded_file {
 
 extern const struct embedded_file language_files[];  /* languages/ */
 extern const struct embedded_file toolchain_files[]; /* toolchains/ */
-extern const struct embedded_file first_files[];     /* the example's cluster.yaml, first-commit/ */
+extern const struct embedded_file first_files[];     /* first-commit/ */
 extern const int language_file_count, toolchain_file_count, first_file_count;
 
 extern const struct embedded_file language_common_files[]; /* only languages/common.yaml */
 extern const int language_common_file_count;
 
-/* catalog/, example/apps/ and recipes/. Their names are paths below provisioning/. */
+/* The folders of catalog/. Their names are paths below provisioning/. */
 extern const struct embedded_file catalog_files[];
 extern const int catalog_file_count;
 

@@ -9,6 +9,8 @@
 #include "tools/agentctl/generate/yaml_text.h"
 
 #define ENTRIES "catalog/"
+#define ENTRY_FILE "/entry.yaml"
+#define APP_FOLDER "appFolder" /* the key that loading adds to an entry with files of an app */
 #define NOTE_SIZE (DESIRED_PATH_MAX + 32)
 
 static int parse_file(struct catalog *catalog, const struct embedded_file *file,
@@ -34,11 +36,47 @@ void catalog_substitute(const char *text, const char *const *words, struct text 
     }
 }
 
-/* The entry's name is @base up to its first dot. */
+static bool is_entry_file(const struct embedded_file *file)
+{
+    return strcmp(strchr(file->name + strlen(ENTRIES), '/'), ENTRY_FILE) == 0;
+}
+
+/* The folder of the entry @file, if that has other files too; otherwise NULL. */
+static const char *find_app_folder(struct catalog *catalog, const struct embedded_file *file)
+{
+    size_t length = strlen(file->name) - strlen(ENTRY_FILE) + 1;
+
+    for (int i = 0; i < catalog_file_count; i++) {
+        const char *folder;
+
+        if (&catalog_files[i] == file || strncmp(catalog_files[i].name, file->name, length) != 0)
+            continue;
+        folder = arena_text(&catalog->patcher.arena, file->name, length);
+        catalog->patcher.failed |= folder == NULL;
+        return folder;
+    }
+    return NULL;
+}
+
+/* A copy of an entry has another name than its folder, so each entry records its folder. */
+static void append_entry(struct catalog *catalog, const char *name, const struct tree_node *root,
+                         const char *app_folder)
+{
+    const struct tree_node folder = {.kind = TREE_SCALAR, .text = app_folder};
+    struct patch_parent entry = {.node.kind = TREE_MAP};
+
+    for (const struct tree_node *field = root->first; field != NULL; field = field->next)
+        patch_append(&catalog->patcher, &entry, field->key, field);
+    if (app_folder != NULL)
+        patch_append(&catalog->patcher, &entry, APP_FOLDER, &folder);
+    patch_append(&catalog->patcher, &catalog->entries, name, &entry.node);
+}
+
+/* The entry's name is @base up to its first slash. */
 static int load_entry(struct catalog *catalog, const struct embedded_file *file, const char *base,
                       struct err *err)
 {
-    const char *name = arena_text(&catalog->patcher.arena, base, strcspn(base, "."));
+    const char *name = arena_text(&catalog->patcher.arena, base, strcspn(base, "/"));
     const char *const words[] = {"@NAME@", name, NULL};
     const struct tree_document *documents = NULL;
     struct text text = {0};
@@ -56,7 +94,7 @@ static int load_entry(struct catalog *catalog, const struct embedded_file *file,
         return rc;
     if (documents == NULL || tree_text(documents->root, "summary")[0] == '\0')
         return err_set(err, ERR_INVALID, "%s has no summary", file->name);
-    patch_append(&catalog->patcher, &catalog->entries, name, documents->root);
+    append_entry(catalog, name, documents->root, find_app_folder(catalog, file));
     if (catalog->patcher.failed)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return ERR_NONE;
@@ -68,7 +106,7 @@ int catalog_load(struct catalog *catalog, struct err *err)
 
     catalog->entries.node.kind = TREE_MAP;
     for (int i = 0; i < catalog_file_count && rc == ERR_NONE; i++)
-        if (text_starts_with(catalog_files[i].name, ENTRIES))
+        if (is_entry_file(&catalog_files[i]))
             rc = load_entry(catalog, &catalog_files[i], catalog_files[i].name + strlen(ENTRIES),
                             err);
     return rc;
@@ -78,7 +116,7 @@ int catalog_load_copy(struct catalog *catalog, const char *entry, const char *na
 {
     char path[DESIRED_PATH_MAX];
 
-    snprintf(path, sizeof path, ENTRIES "%.63s.yaml", entry);
+    snprintf(path, sizeof path, ENTRIES "%.63s" ENTRY_FILE, entry);
     for (int i = 0; i < catalog_file_count; i++)
         if (strcmp(catalog_files[i].name, path) == 0)
             return load_entry(catalog, &catalog_files[i], name, err);
@@ -116,15 +154,15 @@ int catalog_refuse_name(struct catalog *catalog, const char *name, struct err *e
 
 bool catalog_is_app(const struct tree_node *entry)
 {
-    return tree_get(entry, "from") != NULL;
+    return tree_get(entry, APP_FOLDER) != NULL;
 }
 
 const char *catalog_path_of(const struct tree_node *entry, const struct embedded_file *file)
 {
-    const char *from = tree_text(entry, "from");
-    bool is_inside = text_starts_with(file->name, from) && file->name[strlen(from)] == '/';
+    const char *folder = tree_text(entry, APP_FOLDER);
+    bool is_inside = folder[0] != '\0' && text_starts_with(file->name, folder);
 
-    return is_inside ? file->name + strlen(from) + 1 : NULL;
+    return is_inside && !is_entry_file(file) ? file->name + strlen(folder) : NULL;
 }
 
 /* ---- what a manifest was made of ---- */
@@ -208,7 +246,7 @@ static void put_notes(const struct catalog_parts *parts, struct text *out)
 static void put_document(struct catalog *catalog, const struct catalog_parts *parts,
                          const struct tree_node *root, struct text *out)
 {
-    /* Only workloads and Routes are taken: the cluster has its own virtual IP. */
+    /* Only workloads and Routes are taken. */
     if (settings_section(root)[0] == '\0')
         return;
     for (size_t i = 0; i < parts->count && root != NULL; i++)

@@ -43,7 +43,7 @@ int catalog_refuse_name(struct catalog *catalog, const char *name, struct err *e
 /* Whether @entry becomes an app. Otherwise it only names others. */
 bool catalog_is_app(const struct tree_node *entry);
 
-/* The path that @file has in the folder of @entry, such as "files/run.sh"; or NULL. */
+/* The path that @file has in the app of @entry, such as "files/run.sh"; or NULL. */
 const char *catalog_path_of(const struct tree_node *entry, const struct embedded_file *file);
 
 /* Appends the generated manifest to @out. Errors: ERR_INVALID, ERR_NOMEM. */

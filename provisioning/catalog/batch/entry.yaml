@@ -1,0 +1,2 @@
+summary: a job that calls rest-api every minute
+needs: [web]

@@ -1,4 +1,0 @@
-summary: dnsmasq, a DNS server for your network
-from: recipes/dns
-notes: |
-  enter the virtual IP, which status lists as front, as the DNS server in your router; your own names go into apps/dns/files/hosts of flock.git

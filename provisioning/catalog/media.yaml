@@ -1,6 +1,0 @@
-summary: MiniDLNA, for the films and music on a USB disk
-from: recipes/media
-requires: [[--node]]
-usage: "Name the Pi that has the disk at /media/usb: add media --node pi1"
-notes: |
-  TVs and VLC find the media server by themselves

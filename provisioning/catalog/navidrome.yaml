@@ -1,9 +1,0 @@
-summary: Navidrome, for the music on a USB disk
-from: recipes/navidrome
-requires: [[--node]]
-usage: "Name the Pi that has the disk at /media/usb: add navidrome --node pi1"
-spec:
-  routes:
-    navidrome: {tls: {issuer: cluster}}
-notes: |
-  open navidrome now: its first visitor creates the administrator
