@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/desired/image/container.h"
+#include "agent/desired/image/fields.h"
 #include "agent/desired/placeholder.h"
 #include "agent/desired/results.h"
 #include "agent/desired/yaml/formats.h"
@@ -201,6 +202,13 @@ static const struct schema_field build_fields[] = {
      .table = &writable_table,
      .offset = offsetof(struct kind_build, writable),
      .help = "the program may write in the result; its data folder stores that below app/"},
+    {.name = "bases",
+     .type = SCHEMA_TEXTS,
+     .since = SCHEMA_0_8,
+     .high = RESULT_BASES_MAX,
+     .format = &format_image,
+     .offset = offsetof(struct kind_build, bases),
+     .help = "the digests that the Dockerfile's base images have, each as NAME:TAG@sha256:DIGEST"},
     {.name = NULL},
 };
 

@@ -15,7 +15,7 @@ struct kind_writable {
 
 struct kind_build {
     const char *source, *dockerfile, *target;
-    const char *const *command, *const *packages;
+    const char *const *command, *const *packages, *const *bases;
     struct schema_list env; /* struct kind_env */
     const char *const *inherit_env;
     uint32_t timeout_s;

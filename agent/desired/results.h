@@ -8,6 +8,7 @@
 
 #define RESULT_DOWNLOADS_MAX 8          /* of one workload */
 #define RESULT_SECRETS_MAX 16           /* of one build */
+#define RESULT_BASES_MAX 64             /* of one Dockerfile */
 #define RESULT_ID_MAX 96                /* bytes of an id, terminating zero included */
 #define RESULT_TIMEOUT_S 3600           /* of a build whose manifest names none */
 #define RESULT_FORMAT_PROGRAM "program" /* a file that is decompressed if its URL ends so */
@@ -35,6 +36,7 @@ struct desired_result {
     const char *tree;   /* Git's id of that folder */
     const char *const *command;
     const char *dockerfile, *target; /* the first takes the place of a command; each may be NULL */
+    const char *const *bases;        /* its images with their digests; NULL-terminated, or NULL */
     struct desired_map env;
     const char *const *packages;         /* NULL-terminated, at least one; or NULL */
     const char *const *runtime_packages; /* likewise: spec.packages of the workload that has it */

@@ -1,6 +1,8 @@
 """docs/guides/images.md: rollbacks, failed updates, resets, and newer images."""
 
+import functools
 import json
+import shutil
 import time
 
 import debian_images as images
@@ -69,6 +71,7 @@ class UpdateTest(ImageTest):
     make = Flock
 
     @classmethod
+    @functools.cache
     def start_tls(cls) -> None:
         folder = cls.flock.folder
         files = f"certificate: {folder}/certs/ca-certificates.crt, key: {folder}/tls.key"
@@ -119,6 +122,32 @@ class Rollbacks(UpdateTest):
         self.assertEqual(self.get("built"), "patched")
         self.rollback("built")
         self.assertEqual(self.get("built"), "one")
+
+    def test_a_release_keeps_its_base_when_the_tag_moves(self) -> None:
+        def forget_builds() -> None:
+            self.flock.settle()
+            for pi in self.flock.pis:
+                shutil.rmtree(pi.state / "builds/layers/pinned", ignore_errors=True)
+
+        self.start_tls()
+        self.registry.push("moving:1", page("one"))
+        self.config("pinned", "set", "VERSION=0")
+        dockerfile = f"ARG VERSION\nFROM {HOST}:{WITH_TLS}/moving:$VERSION\nEXPOSE 80\n"
+        self.registry.push("moving:0", page("zero"))
+        self.push("pinned", {"Dockerfile": dockerfile})
+        self.config("pinned", "set", "VERSION=1")
+        self.registry.push("moving:1", page("two"))
+        self.assertRegex(self.image("check"), r"pinned +FROM \S+ +moved")
+        forget_builds()
+        self.push("pinned", {"README": ""})
+        self.assertEqual(self.get("pinned"), "one")
+        self.shell("rebuild", "pinned", "--no-cache")
+        self.assertEqual(self.get("pinned"), "two")
+        self.assertRegex(self.image("check"), r"pinned +FROM \S+ +same")
+        self.rollback("pinned")
+        forget_builds()
+        self.shell("rebuild", "pinned")
+        self.assertEqual(self.get("pinned"), "one")
 
     def test_an_image_in_the_settings(self) -> None:
         self.image("add", "set", self.registry.push("set:1", page("one")))

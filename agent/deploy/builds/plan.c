@@ -97,6 +97,8 @@ static void put_build(struct text *words, const struct plan *plan,
     }
     if (result->target != NULL)
         put_option(words, "--target", result->target);
+    for (size_t i = 0; i < text_list_count(result->bases); i++)
+        put_option(words, "--base", result->bases[i]);
     if (result->dockerfile != NULL) {
         put_option(words, "--dockerfile", result->dockerfile);
         put_option(words, "--architecture", result_find_architecture(result, plan->platform));

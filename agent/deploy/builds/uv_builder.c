@@ -18,7 +18,9 @@
 #define NAMES "workloads" /* beside the results: for each id, a link to its workload's name */
 #define FIXED_ARGS 11
 #define VISIBLE_MAX 5
-#define OPTIONS_MAX (13 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
+#define OPTIONS_MAX                                                                                \
+    (13 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + RESULT_BASES_MAX +             \
+     DESIRED_ENV_MAX)
 #define ARGS_MAX (FIXED_ARGS + 2 * OPTIONS_MAX + DESIRED_ARGS_MAX)
 
 /* ---- names for agentctl builds; they are optional, so errors are ignored ---- */

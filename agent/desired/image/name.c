@@ -141,3 +141,19 @@ bool image_name_has_same_registry(const struct image_name *a, const struct image
 {
     return a->is_plain_http == b->is_plain_http && strcmp(a->registry, b->registry) == 0;
 }
+
+bool image_name_has_same_tag(const struct image_name *a, const struct image_name *b)
+{
+    return image_name_has_same_registry(a, b) && strcmp(a->repository, b->repository) == 0 &&
+           strcmp(a->tag, b->tag) == 0;
+}
+
+bool image_name_pin(struct image_name *name, const char *const *pins)
+{
+    struct image_name pin;
+
+    for (; pins != NULL && *pins != NULL && name->digest[0] == '\0'; pins++)
+        if (image_name_parse(*pins, &pin, NULL) == ERR_NONE && image_name_has_same_tag(&pin, name))
+            memcpy(name->digest, pin.digest, sizeof name->digest);
+    return name->digest[0] != '\0';
+}

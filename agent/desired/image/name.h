@@ -37,6 +37,12 @@ const char *image_name_format_tagged(const struct image_name *name, char text[IM
 /* Whether a login that is meant for the registry of @a may be sent to that of @b. */
 bool image_name_has_same_registry(const struct image_name *a, const struct image_name *b);
 
+bool image_name_has_same_tag(const struct image_name *a, const struct image_name *b);
+
+/* Gives a @name without a digest that of its tag among @pins, which ends with NULL and may be NULL.
+ * False: it has no digest still. */
+bool image_name_pin(struct image_name *name, const char *const *pins);
+
 bool image_digest_is_valid(const char *text);
 
 #endif

@@ -97,6 +97,8 @@ static int read_command(const struct object *object, const struct kind_workload 
                                 : "is missing: the program and its arguments, such as [make]");
     if (count > 0 && spec->build->target != NULL)
         return object_error(object, "spec.build.target", "only a dockerfile has a target");
+    if (count > 0 && text_list_count(spec->build->bases) > 0)
+        return object_error(object, "spec.build.bases", "only a dockerfile has base images");
     if (count > 0 && (written[0][0] == '\0' || strchr(written[0], ' ') != NULL))
         return object_error(object, "spec.build.command[0]",
                             "expected the name of a program; write its arguments as further "
@@ -276,6 +278,8 @@ static void hash_build(struct desired_result *result, const char *revision)
     if (result->dockerfile != NULL)
         hash = mix_text(mix_text(hash, result->dockerfile),
                         result->target != NULL ? result->target : "");
+    for (size_t i = 0; i < text_list_count(result->bases); i++)
+        hash = mix_text(hash, result->bases[i]);
     /* Only a build that an earlier release could have made is shared between apps. */
     if (result->download_count + result->secret_count > 0 || revision != NULL ||
         result->cache_revision != NULL || result->dockerfile != NULL)
@@ -314,6 +318,7 @@ static int read_build(const struct object *object, const struct kind_workload *s
         result->writable = written->writable;
     result->dockerfile = written->dockerfile;
     result->target = written->target;
+    result->bases = written->bases;
     hash_build(result, written->revision);
     return 0;
 }

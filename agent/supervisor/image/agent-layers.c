@@ -19,7 +19,7 @@
     "  pull IMAGE ARCHITECTURE FOLDER   fills that; the working directory has the layers\n"        \
     "  receive FOLDER                   likewise, from the Pi at its standard output\n"            \
     "  send ROOT DETAILS LAYERS STEPS   is the other end of that\n"                                \
-    "  build DOCKERFILE TARGET ARCHITECTURE\n"                                                     \
+    "  build DOCKERFILE TARGET ARCHITECTURE [BASE...]\n"                                           \
     "                                   builds an image in $HOME; TARGET may be empty\n"           \
     "  bases ...                        only pulls what that needs, with the logins\n"
 
@@ -119,12 +119,14 @@ static int ask_registry(const char *verb, char **arguments)
     return rc;
 }
 
-static int build(const struct dockerfile_order *order)
+static int build(char **arguments, const char *logins)
 {
+    const struct dockerfile_order order = {arguments[0], arguments[1], arguments[2],
+                                           (const char *const *)arguments + 3, logins};
     struct err err;
     int status;
 
-    if (dockerfile_build(order, &status, &err) == ERR_NONE)
+    if (dockerfile_build(&order, &status, &err) == ERR_NONE)
         return EXIT_SUCCESS;
     printf(IMAGE_ERROR_PREFIX "%s\n", utf8_repair(err.text));
     return status != 0 ? status : EXIT_FAILURE;
@@ -155,11 +157,10 @@ int main(int argc, char **argv)
         return ask_registry(verb, argv + 2);
     if (strcmp(verb, "newer-tag") == 0 && argc == 3)
         return ask_registry(verb, argv + 2);
-    if (strcmp(verb, "build") == 0 && argc == 5)
-        return build(&(struct dockerfile_order){argv[2], argv[3], argv[4], NULL});
-    if (strcmp(verb, "bases") == 0 && argc == 5 && getenv(IMAGE_LOGINS_VARIABLE) != NULL)
-        return build(
-            &(struct dockerfile_order){argv[2], argv[3], argv[4], getenv(IMAGE_LOGINS_VARIABLE)});
+    if (strcmp(verb, "build") == 0 && argc >= 5)
+        return build(argv + 2, NULL);
+    if (strcmp(verb, "bases") == 0 && argc >= 5 && getenv(IMAGE_LOGINS_VARIABLE) != NULL)
+        return build(argv + 2, getenv(IMAGE_LOGINS_VARIABLE));
     if (strcmp(verb, "send") == 0 && argc == 6)
         return hand_over(true, argv + 2);
     if (strcmp(verb, "receive") == 0 && argc == 3)

@@ -190,7 +190,8 @@ int dockerfile_build(const struct dockerfile_order *order, int *status, struct e
 {
     int context = open(IMAGE_CONTEXT, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
     struct dockerfile_input input = {.target = order->target[0] != '\0' ? order->target : NULL,
-                                     .architecture = order->architecture};
+                                     .architecture = order->architecture,
+                                     .bases = order->bases};
     struct text plain = {0};
     json_t *arguments;
 

@@ -8,7 +8,8 @@ struct dockerfile_order {
     const char *path;
     const char *target; /* a stage; "" is the last one */
     const char *architecture;
-    const char *logins; /* as for buildah_log_in. With them, it only pulls the base images */
+    const char *const *bases; /* as in struct dockerfile_input */
+    const char *logins;       /* as for buildah_log_in. With them, it only pulls the base images */
 };
 
 /* Builds from IMAGE_CONTEXT of the working directory. The variables with IMAGE_VARIABLE_PREFIX are

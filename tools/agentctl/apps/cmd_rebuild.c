@@ -6,6 +6,7 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/change/apps.h"
+#include "tools/agentctl/apps/change/regenerate.h"
 #include "tools/agentctl/generate/recipes/manifest_build.h"
 #include "tools/agentctl/generate/settings_file.h"
 #include "tools/agentctl/repository/branch/branch.h"
@@ -57,7 +58,7 @@ static int commit_revision(const struct context *context, json_t *before,
     struct text manifest = {0};
     json_t *files;
     struct err err;
-    int status;
+    int status, rc = ERR_NONE;
 
     (void)rfc3339_format(os_clock_wall_ms() * 1000, 3, now);
     snprintf(subject, sizeof subject, "Build %s again%s", w->name,
@@ -68,7 +69,15 @@ static int commit_revision(const struct context *context, json_t *before,
         return fail(&err);
     }
     files = json_pack("{s:s}", path, manifest.data);
-    status = apps_commit_files(context, before, files, subject, w->app);
+    if (no_cache && apps_find_generated(before, w) != NULL &&
+        regenerate_has_images(before, w->app)) {
+        struct import import = {
+            .name = w->app, .settings = manifest.data, .renews_bases_of = w->name};
+
+        rc = regenerate_app(context, before, &import, files, &err);
+    }
+    status =
+        rc == ERR_NONE ? apps_commit_files(context, before, files, subject, w->app) : fail(&err);
     json_decref(files);
     text_free(&manifest);
     return status;

@@ -45,7 +45,7 @@
     "           [--env NAME=VALUE]... [--visible DIR]... [--uses ID]... [LIMIT]...\n"              \
     "           [--app APP] [--cache NAME] [--basis TEXT] [--secret TEXT]... -- COMMAND...\n"      \
     "           in place of the command: --dockerfile PATH [--target STAGE] --program FILE\n"      \
-    "           --architecture NAME\n"                                                             \
+    "           --architecture NAME [--base IMAGE]...\n"                                           \
     "  download ID --state DIR --run DIR --url URL --sha256 HEX --name FILE\n"                     \
     "           [--format file|tar|zip] [LIMIT]...\n"                                              \
     "  pull ID --state DIR --run DIR --image NAME --architecture NAME --program FILE\n"            \
@@ -132,6 +132,8 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         return order->has_logins = true;
     if (strcmp(name, "--peers") == 0)
         return order->asks_peers = fcntl(JOB_PEER, F_SETFD, FD_CLOEXEC) == 0;
+    if (strcmp(name, "--base") == 0)
+        return append(order->bases, JOB_BASES_MAX, value);
     if (strcmp(name, "--visible") == 0)
         return append(order->visible, JOB_VISIBLE_MAX, value);
     if (strcmp(name, "--secret") == 0)

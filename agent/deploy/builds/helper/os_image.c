@@ -19,7 +19,8 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
-#define MAKING ".image-" /* among the layers, before the id of an image that is being made */
+#define MAKING ".image-"   /* among the layers, before the id of an image that is being made */
+#define DOCKERFILE_WORDS 5 /* of a build's command, before its base images */
 
 /* Turns the exit status of agent-layers into the code that says who is at fault (os_job.h). */
 static int judge_status(int status)
@@ -227,20 +228,29 @@ int job_receive_image(struct job *job, uint64_t *bytes, struct err *err)
 
 /* ---- built images ---- */
 
+/* @variable is as for job_run_build. */
+static int run_dockerfile(struct job *job, const char *verb, const char *variable, struct err *err)
+{
+    const struct job_order *order = job->order;
+    const char *argv[DOCKERFILE_WORDS + JOB_BASES_MAX + 1] = {
+        order->program, verb, order->dockerfile, order->target != NULL ? order->target : "",
+        order->architecture};
+
+    memcpy((void *)(argv + DOCKERFILE_WORDS), (const void *)order->bases, sizeof order->bases);
+    return job_run_build(job, argv, job->work, variable, err);
+}
+
 /* A RUN can read the memory and the files of the processes that have started it. So the logins go
  * to a command of their own, whose sandbox is gone by then. */
 static int pull_bases(struct job *job, struct err *err)
 {
     const struct job_order *order = job->order;
-    const char *const argv[] = {order->program,      "bases",
-                                order->dockerfile,   order->target != NULL ? order->target : "",
-                                order->architecture, NULL};
     struct text logins = {0};
     int rc;
 
     text_put(&logins, IMAGE_LOGINS_VARIABLE "=%s", order->logins);
     rc = logins.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-                       : job_run_build(job, argv, job->work, logins.data, err);
+                       : run_dockerfile(job, "bases", logins.data, err);
     text_free(&logins);
     return rc;
 }
@@ -249,9 +259,6 @@ static int pull_bases(struct job *job, struct err *err)
 int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
 {
     const struct job_order *order = job->order;
-    const char *const argv[] = {order->program,      "build",
-                                order->dockerfile,   order->target != NULL ? order->target : "",
-                                order->architecture, NULL};
     char context[PATH_MAX];
     int rc = os_path_format(context, err, "%s/" IMAGE_CONTEXT, job->work);
 
@@ -262,6 +269,6 @@ int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
     if (rc == ERR_NONE && order->logins != NULL)
         rc = pull_bases(job, err);
     if (rc == ERR_NONE)
-        rc = job_run_build(job, argv, job->work, NULL, err);
+        rc = run_dockerfile(job, "build", NULL, err);
     return rc == ERR_NONE ? keep_image(job, job->cache, order->cache, bytes, err) : rc;
 }

@@ -27,6 +27,7 @@
 #define JOB_VISIBLE_MAX 8
 #define JOB_USES_MAX 8
 #define JOB_SECRETS_MAX 16
+#define JOB_BASES_MAX 64
 
 /* What the command line asks for. Strings are borrowed, and lists end with NULL. */
 struct job_order {
@@ -57,8 +58,9 @@ struct job_order {
 
     const char *image; /* its login, if it has one, is the first secret */
     const char *architecture;
-    const char *dockerfile, *target; /* in place of a command; the target may be NULL */
-    const char *program;             /* agent-layers; NULL: the result is no image */
+    const char *dockerfile, *target;      /* in place of a command; the target may be NULL */
+    const char *bases[JOB_BASES_MAX + 1]; /* of the Dockerfile, with their digests */
+    const char *program;                  /* agent-layers; NULL: the result is no image */
     /* The cluster's, from standard input, as agent-layers takes them; or NULL. */
     const char *logins;
     bool has_logins;

@@ -112,7 +112,7 @@ static const json_t *find_image(struct reading *r, const char *written, const ch
             return NULL;
     if (input->find_image == NULL || r->failure.code != ERR_NONE)
         return NULL;
-    if (name.digest[0] != '\0') /* buildah takes no tag beside it */
+    if (image_name_pin(&name, input->bases)) /* buildah takes no tag beside it */
         name.tag[0] = '\0';
     if (input->find_image(input->context, image_name_format(&name, whole),
                           platform[0] != '\0' ? platform : find_platform(r)->name, &image,

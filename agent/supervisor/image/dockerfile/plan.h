@@ -20,6 +20,7 @@ struct dockerfile_input {
     const char *target;       /* a stage; NULL: the last one */
     const json_t *arguments;  /* the values of its ARGs by name, or NULL */
     const char *architecture; /* Debian's name; NULL: that of a 64-bit Pi */
+    const char *const *bases; /* digests for its images' tags, as image_name_pin takes them */
 
     void *context;
     /* Sets *@image to {"id", "config"}, which the caller releases. @platform is as "linux/arm64".

@@ -37,15 +37,45 @@ int regenerate_app(const struct context *context, const json_t *base, struct imp
     return rc;
 }
 
-bool regenerate_is_compose(const json_t *base, const char *app)
+/* "": the app has none that may be generated again. */
+static const char *read_manifest(const json_t *base, const char *app)
 {
     char path[DESIRED_PATH_MAX];
     const char *manifest;
 
     generated_path(app, path);
     manifest = read_file(base, path);
-    return way_of_manifest(manifest) == WAY_BY_COMPOSE &&
-           generated_state(manifest, strlen(manifest)) == GENERATED_INTACT;
+    return generated_state(manifest, strlen(manifest)) == GENERATED_INTACT ? manifest : "";
+}
+
+bool regenerate_is_compose(const json_t *base, const char *app)
+{
+    return way_of_manifest(read_manifest(base, app)) == WAY_BY_COMPOSE;
+}
+
+bool regenerate_has_images(const json_t *base, const char *app)
+{
+    return way_of_manifest(read_manifest(base, app)) != WAY_BY_LANGUAGE;
+}
+
+/* Without a Compose file, a variable changes the manifest only as an argument in a pinned FROM. */
+static bool depends_on_variables(const json_t *base, const char *app)
+{
+    const char *manifest = read_manifest(base, app);
+    const struct tree_document *documents = NULL;
+    struct arena arena = {0};
+    bool depends = way_of_manifest(manifest) == WAY_BY_COMPOSE;
+
+    if (way_of_manifest(manifest) == WAY_BY_DOCKERFILE &&
+        tree_parse(&arena, "", manifest, strlen(manifest), &documents, NULL) != ERR_NONE)
+        documents = NULL;
+    for (const struct tree_document *d = documents; d != NULL && !depends; d = d->next) {
+        const struct tree_node *build = tree_get(tree_get(d->root, "spec"), "build");
+
+        depends = tree_get(build, "bases") != NULL && tree_get(build, "inheritEnv") != NULL;
+    }
+    arena_free(&arena);
+    return depends;
 }
 
 static uint64_t hash_inputs(const char *settings, const char *app)
@@ -103,7 +133,7 @@ int regenerate_for_variables(const struct context *context, const json_t *base, 
         if (rc != ERR_NONE || import.settings == NULL || !desired_app_of_path(path, app))
             continue;
         settings_path(app, expected);
-        if (strcmp(path, expected) == 0 && regenerate_is_compose(base, app) &&
+        if (strcmp(path, expected) == 0 && depends_on_variables(base, app) &&
             !regenerate_has_same_inputs(app, import.settings, read_file(base, path)))
             rc = regenerate_app(context, base, &import, files, err);
     }

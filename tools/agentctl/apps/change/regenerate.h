@@ -11,11 +11,12 @@
 int regenerate_app(const struct context *context, const json_t *base, struct import *import,
                    json_t *files, struct err *err);
 
-/* Does that for each app with a Compose file whose variables @files changes. */
+/* Does that for each app whose variables @files changes, if they may choose an image. */
 int regenerate_for_variables(const struct context *context, const json_t *base, json_t *files,
                              struct err *err);
 
 bool regenerate_is_compose(const json_t *base, const char *app);
+bool regenerate_has_images(const json_t *base, const char *app);     /* that, or a Dockerfile */
 bool regenerate_has_password(const char *app, const char *settings); /* in that text */
 
 /* Whether the texts of two settings files have the same variables, devices, folders and access.

@@ -61,6 +61,8 @@ static uint64_t identify_image(const struct desired_workload *w)
         if (!is_sealed(image->env.pairs[i].value))
             hash += hash64_mix(hash64_string(image->env.pairs[i].name),
                                hash64_string(image->env.pairs[i].value));
+    for (size_t i = 0; i < text_list_count(image->bases); i++)
+        hash = hash64_mix(hash, hash64_string(image->bases[i]));
     hash = hash64_mix(hash, image->target != NULL ? hash64_string(image->target) : 0);
     return hash64_mix(hash,
                       image->cache_revision != NULL ? hash64_string(image->cache_revision) : 0);

@@ -1,5 +1,5 @@
 /* Keeps the registries' answers in a file, so that each is asked once a day. That is only a cache,
- * but for one member: nothing pins a base image, so it counts as moved if its tag has another
+ * but for one member: a base image without a pin counts as moved if its tag has another
  * digest than in its first answer. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,9 +55,8 @@ static void check_image(const struct check *check, struct used_image *image)
             newer_tag = image->newer_tag;
     }
     if (first[0] == '\0')
-        first = image->is_base ? digest : image->name.digest;
-    image->has_moved = digest[0] != '\0' && strcmp(digest, first) != 0 &&
-                       !(image->is_base && image->name.digest[0] != '\0');
+        first = image->name.digest[0] != '\0' ? image->name.digest : digest;
+    image->has_moved = digest[0] != '\0' && strcmp(digest, first) != 0 && !image->is_fixed;
     json_object_set_new(check->answers, key,
                         json_pack(ANSWER_FORMAT, "time", time, "first", first, "digest", digest,
                                   "newerTag", newer_tag));

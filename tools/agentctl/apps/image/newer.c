@@ -13,12 +13,6 @@
 
 /* ---- the list ---- */
 
-static bool has_same_tag(const struct image_name *a, const struct image_name *b)
-{
-    return image_name_has_same_registry(a, b) && strcmp(a->repository, b->repository) == 0 &&
-           strcmp(a->tag, b->tag) == 0;
-}
-
 /* False: there is no memory. */
 static bool add_image(struct used_images *images, const struct desired_workload *w,
                       const char *text)
@@ -29,12 +23,14 @@ static bool add_image(struct used_images *images, const struct desired_workload 
     if (image_name_parse(text, &name, NULL) != ERR_NONE || name.tag[0] == '\0')
         return true;
     for (; *end != NULL; end = &(*end)->next)
-        if ((*end)->workload == w && has_same_tag(&(*end)->name, &name))
+        if ((*end)->workload == w && image_name_has_same_tag(&(*end)->name, &name))
             return true;
     *end = arena_alloc(&images->arena, sizeof **end);
     if (*end == NULL)
         return false;
     **end = (struct used_image){.workload = w, .name = name, .is_base = w->spec->image == NULL};
+    (*end)->is_fixed = (*end)->is_base && name.digest[0] != '\0';
+    (void)image_name_pin(&(*end)->name, w->image->bases);
     return true;
 }
 
@@ -126,7 +122,7 @@ static int ask_registry(const struct context *context, struct used_image *image,
 static bool take_earlier_answer(const struct used_images *images, struct used_image *image)
 {
     for (const struct used_image *other = images->first; other != image; other = other->next) {
-        if (has_same_tag(&other->name, &image->name) && other->digest[0] != '\0' &&
+        if (image_name_has_same_tag(&other->name, &image->name) && other->digest[0] != '\0' &&
             other->err.code == ERR_NONE) {
             memcpy(image->digest, other->digest, sizeof image->digest);
             memcpy(image->newer_tag, other->newer_tag, sizeof image->newer_tag);
@@ -148,8 +144,8 @@ void used_image_ask(const struct context *context, const struct used_images *ima
         ask_registry(context, image, "digest", image->digest, sizeof image->digest) == ERR_NONE &&
         lists_tags)
         (void)ask_registry(context, image, "newerTag", image->newer_tag, sizeof image->newer_tag);
-    image->has_moved = !image->is_base && image->digest[0] != '\0' &&
-                       strcmp(image->digest, image->name.digest) != 0;
+    image->has_moved = !image->is_fixed && image->name.digest[0] != '\0' &&
+                       image->digest[0] != '\0' && strcmp(image->digest, image->name.digest) != 0;
 }
 
 void used_images_ask_all(const struct context *context, const struct used_images *images,

@@ -10,9 +10,9 @@
 struct used_image { /* one with a tag that a workload runs, or that its Dockerfile begins with */
     struct used_image *next;
     const struct desired_workload *workload;
-    /* A base has no digest, unless its Dockerfile names one. Its tag is then not followed. */
-    struct image_name name;
+    struct image_name name; /* a base that is not pinned has no digest */
     bool is_base;
+    bool is_fixed; /* its Dockerfile names the digest, so its tag is not followed */
 
     bool has_moved;
     char digest[IMAGE_DIGEST_MAX]; /* that its tag has now; "": it is not known */
@@ -36,8 +36,8 @@ void used_images_free(struct used_images *images);
 void used_image_ask(const struct context *context, const struct used_images *images,
                     struct used_image *image, bool lists_tags);
 
-/* Asks about all. A base has moved if the status says so, because only the daily check knows what
- * its tag stood for before. */
+/* Asks about all. A base without a pin has moved if the status says so, because only the daily
+ * check knows what its tag stood for before. */
 void used_images_ask_all(const struct context *context, const struct used_images *images,
                          bool lists_tags);
 

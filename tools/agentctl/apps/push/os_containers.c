@@ -32,7 +32,6 @@ struct lookup { /* what compose_input's functions use */
     json_t *release, *asked;           /* for read_history */
     char unreadable[DESIRED_PATH_MAX]; /* one of them that is not text, or "" */
     struct pins pins;
-    bool has_base;           /* a Dockerfile begins with an image */
     struct desired *desired; /* of the head; it is loaded when it is needed */
     char refusal[NODE_NAME_MAX + 128];
 };
@@ -97,12 +96,10 @@ static int describe(void *context, const struct image_name *name, const json_t *
     return pins_describe(&((struct lookup *)context)->pins, name, description, err);
 }
 
-static void note_base(void *context, const struct image_name *name)
+static int describe_base(void *context, const struct image_name *name, const json_t **description,
+                         struct err *err)
 {
-    struct lookup *lookup = context;
-
-    lookup->has_base = true;
-    pins_note_base(&lookup->pins, name);
+    return pins_ask(&((struct lookup *)context)->pins, name, description, err);
 }
 
 static unsigned choose_word_size(void *context)
@@ -466,9 +463,10 @@ static bool may_have_logins(const struct desired *desired)
 
 /* The cluster's logins would give a limited key every private image of the owner. Any base image
  * counts, because its ONBUILD can name another. */
-static int check_logins(struct lookup *lookup, const struct compose_input *input, struct err *err)
+static int check_logins(struct lookup *lookup, const struct compose_input *input, bool has_base,
+                        struct err *err)
 {
-    bool needs_registry = lookup->has_base || lookup->pins.has_asked;
+    bool needs_registry = has_base || lookup->pins.has_asked;
     bool is_allowed = strcmp(tree_text(input->source, "logins"), "true") == 0;
 
     if (!input->is_limited || !needs_registry || lookup->push->import->is_rollback || is_allowed ||
@@ -500,7 +498,7 @@ static int plan_container(struct container_push *push, struct compose_input *inp
                  ? plan_compose(push, input, &output, env_file, changes, err)
                  : compose_plan_dockerfile(input, &output, err);
     if (rc == ERR_NONE)
-        rc = check_logins(lookup, input, err);
+        rc = check_logins(lookup, input, output.has_base, err);
     print_notes(import, &output, rc, &changes->notes);
     if (lookup->unreadable[0] != '\0' && (is_push(import) || rc != ERR_NONE))
         rc = err_set(err, ERR_INVALID, "%.200s is not text, or is above 1 MiB. Save it as UTF-8",
@@ -543,6 +541,7 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
         .is_stopped = strcmp(tree_text(tree_get(push->settings, "spec"), "stopped"), "true") == 0,
         .has_0_7 = push->platform->has_0_7,
         .occasion = find_occasion(push->import),
+        .renews_bases_of = push->import->renews_bases_of,
         .is_limited = getenv(LIMITED_KEY_VARIABLE) != NULL,
         .has_limited_key = limited_key_exists(push->import->name),
         .workloads = tree_get(tree_get(push->settings, "spec"), "workloads"),
@@ -552,7 +551,7 @@ int containers_plan(struct container_push *push, struct import_changes *changes,
         .read = read_text,
         .read_bytes = read_bytes,
         .describe = describe,
-        .note_base = note_base,
+        .describe_base = describe_base,
         .choose_word_size = choose_word_size,
         .refuse_port = refuse_port};
     int rc = import_list_files(push->repo, changes->tree, input.listing, err);

@@ -28,7 +28,8 @@ struct import {
     const char *new_settings; /* replaces it for a push, whose caller commits that too; or NULL */
     const char *release;      /* for a rollback, the cluster's commit that has these files */
     const char *given_env;    /* the text of a .env whose values replace the config's; or NULL */
-    bool is_repeated;         /* another commit came first, and the notes were printed already */
+    const char *renews_bases_of; /* as in struct compose_input */
+    bool is_repeated;            /* another commit came first, and the notes were printed already */
     bool has_made_env;  /* a command has written the .env, so the owner knows of no such file */
     bool is_rollback;   /* only the manifest is wanted, and only if it is Covey's */
     bool renews_images; /* it takes what the tags of a Compose file stand for now */

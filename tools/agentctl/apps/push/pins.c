@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/image/word_size.h"
 #include "tools/agentctl/apps/push/registry.h"
 #include "tools/agentctl/generate/compose/compose.h"
 #include "tools/agentctl/repository/progress/verdict.h"
@@ -20,7 +19,8 @@ int pins_open(struct pins *pins, const struct git_repo *repo, const char *head,
     snprintf(source, sizeof source, "apps/%s/src", import->name);
     rc = has_own ? import_read_files(repo, import->tree, IMPORT_TOP, files, err)
                  : import_read_files(repo, head, source, files, err);
-    *pins = (struct pins){import, node[0] != '\0' ? node : NULL, .used = json_object()};
+    *pins = (struct pins){import, node[0] != '\0' ? node : NULL, .used = json_object(),
+                          .answers = json_object()};
     pins->before = json_loads(member_string(files, COMPOSE_PINS), 0, NULL);
     json_decref(files);
     return rc;
@@ -55,6 +55,23 @@ static int ask_registry(struct pins *pins, const struct image_name *name, json_t
     return rc;
 }
 
+int pins_ask(struct pins *pins, const struct image_name *name, const json_t **description,
+             struct err *err)
+{
+    char key[IMAGE_NAME_MAX];
+    json_t *pin = NULL;
+    int rc = ERR_NONE;
+
+    if (json_object_get(pins->answers, image_name_format(name, key)) == NULL) {
+        pins->has_asked = true;
+        rc = ask_registry(pins, name, &pin, err);
+        if (rc == ERR_NONE && json_object_set_new(pins->answers, key, pin) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    }
+    *description = json_object_get(pins->answers, key);
+    return rc;
+}
+
 static void print_if_newer(const struct pins *pins, const char *key, const json_t *pin)
 {
     const char *old = member_string(json_object_get(pins->before, key), "image");
@@ -74,24 +91,14 @@ int pins_describe(struct pins *pins, const struct image_name *name, const json_t
     if (pin == NULL && !pins->import->renews_images)
         pin = json_incref(json_object_get(pins->before, key));
     if (pin == NULL) {
-        rc = ask_registry(pins, name, &pin, err);
+        rc = pins_ask(pins, name, description, err);
+        pin = json_incref(json_object_get(pins->answers, key));
         print_if_newer(pins, key, pin);
-        pins->has_asked = true;
     }
     if (rc == ERR_NONE && json_object_set_new(pins->used, key, pin) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     *description = json_object_get(pins->used, key);
     return rc;
-}
-
-void pins_note_base(struct pins *pins, const struct image_name *name)
-{
-    json_t *pin = NULL;
-    struct err err;
-
-    if (pins->word_sizes != word_size_choose(pins->word_sizes))
-        (void)ask_registry(pins, name, &pin, &err);
-    json_decref(pin);
 }
 
 void pins_write(const struct pins *pins, struct text *file)
@@ -110,5 +117,6 @@ void pins_close(struct pins *pins)
 {
     json_decref(pins->before);
     json_decref(pins->used);
+    json_decref(pins->answers);
     *pins = (struct pins){0};
 }

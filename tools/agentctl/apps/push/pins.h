@@ -10,7 +10,7 @@
 struct pins { /* starts as {0} */
     const struct import *import;
     const char *node; /* the only Pi that runs the app, or NULL */
-    json_t *before, *used;
+    json_t *before, *used, *answers;
     bool has_asked;      /* a registry about a name that was not pinned */
     unsigned word_sizes; /* that the app may have with the images so far; the caller sets it */
 };
@@ -23,9 +23,9 @@ int pins_open(struct pins *pins, const struct git_repo *repo, const char *head,
 int pins_describe(struct pins *pins, const struct image_name *name, const json_t **description,
                   struct err *err);
 
-/* As compose_input.note_base. A registry that does not answer decides nothing: the build says why.
- */
-void pins_note_base(struct pins *pins, const struct image_name *name);
+/* The same as the registry has it now, which the file does not keep. */
+int pins_ask(struct pins *pins, const struct image_name *name, const json_t **description,
+             struct err *err);
 
 /* Appends the file with the names that were described; nothing if there are none. */
 void pins_write(const struct pins *pins, struct text *file);

@@ -136,13 +136,27 @@ static bool has_opened(const struct compose *c, const struct tree_document *mani
     return publishes(manifest, s, port) || (page != NULL && strcmp(page, c->input->app) != 0);
 }
 
-bool compare_was_opened(struct compose *c, const struct service *s, struct image_port port)
+static const struct tree_document *read_release(struct compose *c)
 {
-    const char *text = c->input->is_limited ? NULL : c->input->release;
+    const char *text = c->input->release;
     const struct tree_document *release = NULL;
 
-    if (text != NULL && tree_parse(&c->arena, "", text, strlen(text), &release, NULL) != ERR_NONE)
-        release = NULL;
+    if (text == NULL || tree_parse(&c->arena, "", text, strlen(text), &release, NULL) != ERR_NONE)
+        return NULL;
+    return release;
+}
+
+const struct tree_node *compare_find_origin(struct compose *c, const struct service *s)
+{
+    bool is_rollback = c->input->occasion == COMPOSE_ROLLBACK;
+
+    return find_workload(is_rollback ? read_release(c) : compare_read_previous(c), s);
+}
+
+bool compare_was_opened(struct compose *c, const struct service *s, struct image_port port)
+{
+    const struct tree_document *release = c->input->is_limited ? NULL : read_release(c);
+
     return has_opened(c, compare_read_previous(c), s, port) || has_opened(c, release, s, port);
 }
 

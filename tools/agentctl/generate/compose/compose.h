@@ -35,7 +35,8 @@ struct compose_input {
     bool has_0_7;         /* as in struct recipe_platform */
 
     enum compose_occasion occasion;
-    const char *release; /* for a rollback, the manifest that these files had */
+    const char *renews_bases_of; /* a workload whose base images follow their tags, or NULL */
+    const char *release;         /* for a rollback, the manifest that these files had */
     /* What compose_list_protections makes of the deployed files and settings. NULL: these are
      * those. */
     const json_t *asked_before;
@@ -54,8 +55,9 @@ struct compose_input {
     /* Sets *@description, which is borrowed, to {"image": the name with its digest, "config"}. */
     int (*describe)(void *context, const struct image_name *name, const json_t **description,
                     struct err *err);
-    /* Gets each base image of a Dockerfile. May be NULL. */
-    void (*note_base)(void *context, const struct image_name *name);
+    /* The same for a base image, as its registry has it now. NULL: none is pinned. */
+    int (*describe_base)(void *context, const struct image_name *name, const json_t **description,
+                         struct err *err);
     /* The app's imageBits, once all its images are known. May be NULL. */
     unsigned (*choose_word_size)(void *context);
     /* NULL, or else why the port cannot be published. @was_opened: the owner has opened it before.
@@ -70,6 +72,7 @@ struct compose_output {
     struct text openings; /* a line for each way in which .previous is more open than the file */
     /* Why the caller must give the app's Route a password; empty: it need not. */
     struct text password_reason;
+    bool has_base;      /* a Dockerfile begins with an image */
     struct text unused; /* the names of the config's variables that reach no service */
     /* What the app takes from the pushed .env, by name: the values that a manifest must have in
      * clear, and the others. */

@@ -43,14 +43,38 @@ static json_t *describe_result(const struct dockerfile_plan *plan)
     return config;
 }
 
-static void note_bases(const struct compose_input *input, const struct dockerfile_plan *plan)
+/* A new list that has each name once. */
+static json_t *list_bases(const struct dockerfile_plan *plan)
 {
+    json_t *names = json_array(), *seen = json_object();
+    char whole[IMAGE_NAME_MAX];
     struct image_name name;
 
-    for (const struct dockerfile_stage *s = plan->stages; s != NULL; s = s->next)
-        if (s->parent == NULL && strcmp(s->image, DOCKERFILE_SCRATCH) != 0 &&
-            image_name_parse(s->image, &name, NULL) == ERR_NONE)
-            input->note_base(input->context, &name);
+    for (const struct dockerfile_stage *s = plan->stages; s != NULL; s = s->next) {
+        bool has_base = s->parent == NULL && strcmp(s->image, DOCKERFILE_SCRATCH) != 0 &&
+                        image_name_parse(s->image, &name, NULL) == ERR_NONE;
+
+        if (has_base && json_object_get(seen, image_name_format(&name, whole)) == NULL) {
+            (void)json_object_set_new(seen, whole, json_true());
+            (void)json_array_append_new(names, json_string(whole));
+        }
+    }
+    json_decref(seen);
+    return names;
+}
+
+json_t *dockerfile_list_bases(const struct compose *c, const char *path, const char *target,
+                              const json_t *arguments)
+{
+    const struct dockerfile_input input = {c->input->read(c->input->context, path), target,
+                                           .arguments = arguments};
+    struct dockerfile_plan plan = {0};
+    struct err err;
+    bool is_read = input.text != NULL && dockerfile_plan(&input, &plan, &err) == ERR_NONE;
+    json_t *names = is_read ? list_bases(&plan) : NULL;
+
+    dockerfile_plan_free(&plan);
+    return names;
 }
 
 json_t *dockerfile_read_config(struct compose *c, const char *path, const char *target,
@@ -69,8 +93,6 @@ json_t *dockerfile_read_config(struct compose *c, const char *path, const char *
     }
     if (dockerfile_plan(&input, &plan, &err) == ERR_NONE) {
         report_faults(c, path, &plan);
-        if (c->input->note_base != NULL)
-            note_bases(c->input, &plan);
         config = plan.result != NULL ? describe_result(&plan) : NULL;
         c->lacks_memory |= plan.result != NULL && config == NULL;
     } else {

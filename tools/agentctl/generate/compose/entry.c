@@ -37,6 +37,7 @@ void compose_end(struct compose *c)
     for (size_t i = 0; i < c->service_count; i++) {
         json_decref(c->services[i].spec);
         json_decref(c->services[i].config);
+        json_decref(c->services[i].bases);
     }
     json_decref(c->pushed);
     json_decref(c->built_in);

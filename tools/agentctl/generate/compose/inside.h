@@ -72,6 +72,7 @@ struct service {
     const struct entry *entry;
     json_t *spec;        /* of its Workload */
     json_t *config;      /* of its image, as far as that is known */
+    json_t *bases;       /* the names of its Dockerfile's base images, or NULL */
     const char *context; /* the folder from which it is built, or NULL */
     const char *tag;     /* under which other services can name what it builds; or NULL */
     struct service_port ports[COMPOSE_PORTS_MAX];
@@ -419,10 +420,11 @@ bool plan_has_active_profile(struct compose *c, const struct entry *service);
  * is no fault here, because the build says why. */
 const json_t *dockerfile_describe_base(const struct compose *c, const json_t *config);
 void dockerfile_inherit_check(struct compose *c); /* that image's HEALTHCHECK, if it has no own */
-void aliases_check(struct compose *c);            /* after order_write of all services */
-void page_probe_write(struct compose *c);         /* likewise */
-void external_read(struct compose *c);            /* after that */
-void order_read(struct compose *c);               /* sets .is_needed and .runs_once of the others */
+void bases_pin(struct compose *c);
+void aliases_check(struct compose *c);    /* after order_write of all services */
+void page_probe_write(struct compose *c); /* likewise */
+void external_read(struct compose *c);    /* after that */
+void order_read(struct compose *c);       /* sets .is_needed and .runs_once of the others */
 void order_imply(struct compose *c); /* after that: adds to depends_on what it names elsewhere */
 void order_write(struct compose *c); /* after the workloads have their names */
 
@@ -431,6 +433,8 @@ void order_write(struct compose *c); /* after the workloads have their names */
 const struct tree_document *compare_read_previous(struct compose *c); /* or NULL */
 /* The spec of the Workload that runs @s now, or NULL. */
 const struct tree_node *compare_find_deployed(struct compose *c, const struct service *s);
+/* Its whole Workload in the previous manifest, or for a rollback in the release's; or NULL. */
+const struct tree_node *compare_find_origin(struct compose *c, const struct service *s);
 
 /* The name of the Route that leads to port @number of @s now, or NULL. */
 const char *compare_find_page(struct compose *c, const struct service *s, uint16_t number);
@@ -460,6 +464,10 @@ const char *environment_find_example(struct compose *c, const char *folder);
  * image, its "Arguments", and its "Command" as one line. NULL: it has been refused. */
 json_t *dockerfile_read_config(struct compose *c, const char *path, const char *target,
                                const json_t *arguments);
+
+/* A new list of the names of its base images, or NULL. */
+json_t *dockerfile_list_bases(const struct compose *c, const char *path, const char *target,
+                              const json_t *arguments);
 
 /* ---- write.c ---- */
 

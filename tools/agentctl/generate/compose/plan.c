@@ -139,6 +139,8 @@ static void read_services(struct compose *c)
     for_each_service(c, devices_read);
     for_each_service(c, ports_read);
     c->asks_registries = c->fault_count == 0 && json_object_size(c->needed_in_clear) == 0;
+    if (c->asks_registries)
+        for_each_service(c, bases_pin);
     for_each_service(c, source_read_image);
     ports_choose_web(c);
     name_workloads(c);

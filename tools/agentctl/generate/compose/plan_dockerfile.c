@@ -88,6 +88,8 @@ static void read_dockerfile(struct compose *c, struct service *s, const char *pa
         if (format_env_name.check(name))
             (void)json_array_append_new(compose_array(build, "inheritEnv"), json_string(name));
     }
+    s->bases = dockerfile_list_bases(c, path, NULL, c->input->variables);
+    bases_pin(c);
     choose_port(c, s);
     dockerfile_inherit_check(c);
     process_read(c);

@@ -49,6 +49,7 @@ static void take_build(struct compose *c, const struct entry *entry, const char 
         (void)json_object_set_new(build, "target", json_string(target));
     env_files_check_build(c, context, dockerfile);
     c->current->config = dockerfile_read_config(c, dockerfile, target, arguments);
+    c->current->bases = dockerfile_list_bases(c, dockerfile, target, arguments);
     json_decref(arguments);
 }
 
