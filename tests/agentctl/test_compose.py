@@ -6,6 +6,7 @@ With DOCKER_COMPOSE=PROGRAM, each file that is accepted is also compared with wh
 import json
 import os
 import shlex
+import re
 import subprocess
 import sys
 import tempfile
@@ -430,9 +431,26 @@ services:
                           variables={"A": "1"})
         self.assertEqual(specs["a"]["build"],
                          {"source": "src/s", "dockerfile": "d/F", "target": "T",
-                                               "env": [{"name": "A", "value": "1"}]})
+                                               "env": [{"name": "A", "value": "1"}],
+                          "bases": ["docker.io/library/x:latest@sha256:" + 64 * "0"]})
         self.assertEqual(specs["b"]["build"], specs["a"]["build"])
         self.assertEqual(specs["a"]["readinessProbe"]["periodSeconds"], 5)
+
+    def test_a_base_keeps_its_pin_until_it_is_renewed(self):
+        def list_pins(dockerfile, **request):
+            specs = self.plan("services: {a: {build: .}}", {"Dockerfile": dockerfile}, **request)
+            return [re.sub(r".*/(\w+):.*(.)$", r"\1\2", pin)
+                    for pin in specs["a"]["build"].get("bases", [])]
+
+        self.assertEqual(list_pins("FROM scratch"), [])
+        unpinned = self.answer["manifest"]
+        self.assertEqual(list_pins("FROM x AS a\nFROM x\nCOPY --from=a / /"), ["x0"])
+        newest = self.answer["manifest"]
+        older = newest.replace(64 * "0", 64 * "1")
+        self.assertCountEqual(list_pins("FROM x\nCOPY --from=y / /", previous=older), ["x1", "y0"])
+        self.assertEqual(list_pins("FROM x", previous=older, renewsBasesOf="app"), ["x0"])
+        self.assertEqual(list_pins("FROM x", previous=newest, release=older), ["x1"])
+        self.assertEqual(list_pins("FROM x", previous=unpinned, command=True), [])
 
     def test_the_port_of_a_dockerfile_alone(self):
         cases = {"ARG P=81\nFROM x\nARG P\nEXPOSE 22 $P": 81, "FROM x AS a\nEXPOSE 82\nFROM a": 82,

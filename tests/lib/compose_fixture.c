@@ -137,6 +137,8 @@ json_t *compose_fixture_plan(const json_t *request)
         .read = read_file,
         .read_bytes = read_bytes,
         .describe = describe,
+        .describe_base = describe,
+        .renews_bases_of = json_string_value(json_object_get(request, "renewsBasesOf")),
         .refuse_port = refuse_port};
     const struct tree_document *settings = NULL;
     struct compose_output output;
