@@ -16,6 +16,38 @@ static uint8_t count_slots(const struct proxy_service *service)
     return w->replicas < PROXY_SLOTS_MAX ? (uint8_t)(w->replicas + 1) : PROXY_SLOTS_MAX;
 }
 
+/* One allocation has the rows, and then all their slots. */
+static int allocate_rows(struct proxy_slots *slots, size_t count, size_t slot_count)
+{
+    slots->rows =
+        calloc(1, (count + 1) * sizeof *slots->rows + 2 * slot_count * sizeof(struct addr));
+    slots->count = slots->rows != NULL ? count : 0;
+    return slots->rows != NULL ? ERR_NONE : ERR_NOMEM;
+}
+
+/* Gives the row @index @count free slots of each kind, after those of the row before it. */
+static void place_slots(struct proxy_slots *slots, size_t index, uint8_t count)
+{
+    struct proxy_row *row = &slots->rows[index];
+
+    row->here = index == 0 ? (struct addr *)(void *)&slots->rows[slots->count]
+                           : row[-1].remote + row[-1].slots;
+    row->remote = row->here + count;
+    row->slots = count;
+}
+
+/* Copies all but the number of slots, and as many of them as fit. */
+static void copy_row(const struct proxy_row *from, struct proxy_row *to)
+{
+    const struct proxy_row placed = *to;
+    size_t size = (from->slots < to->slots ? from->slots : to->slots) * sizeof(struct addr);
+
+    memcpy(to, from, sizeof *to);
+    to->here = memcpy(placed.here, from->here, size);
+    to->remote = memcpy(placed.remote, from->remote, size);
+    to->slots = placed.slots;
+}
+
 /* Tries the index @hint first; it is right unless the desired state has changed. */
 static const struct proxy_row *find_row(const struct proxy_slots *slots, const char *name,
                                         size_t hint)
@@ -48,12 +80,18 @@ static bool is_wanted(const struct proxy_service *service, bool here, const stru
 }
 
 /* Endpoints keep their previous slots, and new endpoints take free ones. */
-static void assign_slots(const struct proxy_service *service, bool here, const struct addr *before,
-                         uint8_t count, struct addr *slots)
+static void assign_slots(const struct proxy_service *service, bool here,
+                         const struct proxy_row *old, struct proxy_row *row)
 {
-    for (uint8_t i = 0; before != NULL && i < count; i++)
-        if (before[i].family != 0 && is_wanted(service, here, &before[i]))
-            slots[i] = before[i];
+    struct addr *slots = here ? row->here : row->remote;
+    uint8_t count = row->slots;
+
+    for (uint8_t i = 0; old != NULL && i < old->slots && i < count; i++) {
+        const struct addr *before = here ? &old->here[i] : &old->remote[i];
+
+        if (before->family != 0 && is_wanted(service, here, before))
+            slots[i] = *before;
+    }
     for (uint8_t i = 0; i < service->endpoint_count; i++) {
         const struct proxy_endpoint *endpoint = &service->endpoints[i];
         uint8_t at = 0;
@@ -74,20 +112,19 @@ static void fill_row(const struct proxy_service *service, const struct proxy_row
     bool is_stopped = no_endpoints && service->workload != NULL && service->workload->replicas == 0;
 
     if (old != NULL && no_endpoints && service->k3s == NULL && !pair && !is_stopped)
-        *row = *old;
+        copy_row(old, row);
     else if (old != NULL && no_endpoints) /* a reused pod address, or a primary turned standby */
         memcpy(row->empty, old->empty, sizeof row->empty);
     memcpy(row->name, service->name, sizeof row->name);
     row->udp = service->udp;
-    row->slots = count_slots(service);
     row->can_hold = proxy_service_holds(service);
     row->is_stopped = is_stopped;
     row->is_down = service->is_down;
     row->stable = service->port != NULL ? service->port->stable : (struct addr){0};
     if (!no_endpoints) {
         row->pid = service->pid;
-        assign_slots(service, true, old != NULL ? old->here : NULL, row->slots, row->here);
-        assign_slots(service, false, old != NULL ? old->remote : NULL, row->slots, row->remote);
+        assign_slots(service, true, old, row);
+        assign_slots(service, false, old, row);
     } else if (row->empty[0] == '\0') {
         snprintf(row->empty, sizeof row->empty, "%s", time);
     }
@@ -148,12 +185,15 @@ static void free_ended(const struct proxy_plan *plan, const struct proxy_service
 int proxy_slots_make(const struct proxy_plan *plan, const struct proxy_slots *before,
                      const char *time, struct proxy_slots *slots)
 {
-    slots->count = plan->service_count;
-    slots->rows = calloc(slots->count + 1, sizeof *slots->rows);
-    if (slots->rows == NULL)
+    size_t slot_count = 0;
+
+    for (size_t i = 0; i < plan->service_count; i++)
+        slot_count += count_slots(&plan->services[i]);
+    if (allocate_rows(slots, plan->service_count, slot_count) != ERR_NONE)
         return ERR_NOMEM;
     for (size_t i = 0; i < slots->count; i++) {
         const struct proxy_service *service = &plan->services[i];
+        place_slots(slots, i, count_slots(service));
         fill_row(service, find_row(before, service->name, i), time, &slots->rows[i]);
         if (service->endpoint_count == 0)
             free_reused(plan, service, &slots->rows[i]);
@@ -246,29 +286,31 @@ void proxy_slots_free(struct proxy_slots *slots)
 
 uint64_t proxy_slots_hash(const struct proxy_slots *slots)
 {
-    const size_t before = offsetof(struct proxy_row, here),
-                 after = offsetof(struct proxy_row, empty);
+    const size_t pointers = offsetof(struct proxy_row, name);
     uint64_t hash = 0;
 
     for (size_t i = 0; i < slots->count; i++) {
         const struct proxy_row *row = &slots->rows[i];
 
-        hash = hash64_mix(hash, hash64(row, before));
         hash = hash64_mix(hash, hash64(row->here, row->slots * sizeof row->here[0]));
         hash = hash64_mix(hash, hash64(row->remote, row->slots * sizeof row->remote[0]));
-        hash = hash64_mix(hash, hash64((const char *)row + after, sizeof *row - after));
+        hash = hash64_mix(hash, hash64((const char *)row + pointers, sizeof *row - pointers));
     }
     return hash;
 }
 
 int proxy_slots_copy(const struct proxy_slots *from, struct proxy_slots *to)
 {
-    to->rows = calloc(from->count + 1, sizeof *to->rows);
-    if (to->rows == NULL)
+    size_t slot_count = 0;
+
+    for (size_t i = 0; i < from->count; i++)
+        slot_count += from->rows[i].slots;
+    if (allocate_rows(to, from->count, slot_count) != ERR_NONE)
         return ERR_NOMEM;
-    if (from->count > 0)
-        memcpy(to->rows, from->rows, from->count * sizeof *to->rows);
-    to->count = from->count;
+    for (size_t i = 0; i < from->count; i++) {
+        place_slots(to, i, from->rows[i].slots);
+        copy_row(&from->rows[i], &to->rows[i]);
+    }
     return ERR_NONE;
 }
 

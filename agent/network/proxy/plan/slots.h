@@ -30,22 +30,21 @@
 
 #define PROXY_STATE_FILE "state.map" /* why each service may be unavailable, for the 503 page */
 
-struct proxy_row { /* the slots of one service */
+struct proxy_row {              /* the slots of one service */
+    struct addr *here, *remote; /* .slots each, in the memory of the rows; family 0: free */
     char name[PROXY_NAME_MAX];
-    bool udp;                            /* HAProxy does not know it */
-    uint8_t slots;                       /* local slots, and as many remote ones */
-    struct addr here[PROXY_SLOTS_MAX];   /* family 0: free */
-    struct addr remote[PROXY_SLOTS_MAX]; /* likewise */
-    char empty[PROXY_TIME_MAX];          /* time since which no replica is ready, or "" */
-    uint32_t pid;                        /* proxy_service.pid when a replica was last ready */
-    bool can_hold;                       /* it has the server "hold" */
-    bool holds;                          /* that server is enabled */
-    mono_t hold_until;                   /* zero: it has not lost its replica */
-    mono_t check_at;                     /* when its kept endpoint moves to "last"; zero: unset */
-    bool is_stopped;                     /* its workload is to have no replica */
-    bool is_down;                        /* as in proxy_service */
-    struct addr last;                    /* of the server "last"; family 0: it is disabled */
-    struct addr stable;                  /* the port's stable address; family 0: none */
+    bool udp;                   /* HAProxy does not know it */
+    uint8_t slots;              /* local slots, and as many remote ones */
+    char empty[PROXY_TIME_MAX]; /* time since which no replica is ready, or "" */
+    uint32_t pid;               /* proxy_service.pid when a replica was last ready */
+    bool can_hold;              /* it has the server "hold" */
+    bool holds;                 /* that server is enabled */
+    mono_t hold_until;          /* zero: it has not lost its replica */
+    mono_t check_at;            /* when its kept endpoint moves to "last"; zero: unset */
+    bool is_stopped;            /* its workload is to have no replica */
+    bool is_down;               /* as in proxy_service */
+    struct addr last;           /* of the server "last"; family 0: it is disabled */
+    struct addr stable;         /* the port's stable address; family 0: none */
 };
 
 /* The local slots of @row, then the remote ones; @index is less than 2 * row->slots. */
@@ -65,7 +64,7 @@ struct proxy_slots {
     size_t count;
 };
 
-/* A hash of all members of the rows, without the slots that they do not have. */
+/* A hash of all members of the rows, and of their slots. */
 uint64_t proxy_slots_hash(const struct proxy_slots *slots);
 
 /* Assigns the endpoints of @plan to slots, keeping the assignments of @before (may be NULL) where
