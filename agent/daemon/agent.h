@@ -85,6 +85,7 @@ struct agent {
     struct upgrade upgrade;
     struct updater updater;
     struct api api;
+    struct alerts alerts; /* apart from .api, whose initializer would touch all its pages */
 
     char agentctl[4096], shim[4096], seccomp[4096], publisher[4096], shipper[4096],
         k3s_keeper[4096], applier[4096]; /* programs */
@@ -95,7 +96,7 @@ struct agent {
     char interface_problem[VALUE_REASON_MAX]; /* "" if the interface exists */
     bool problem_reported[3];                 /* interface, port, page */
     uv_timer_t periodic;                      /* checks and retries */
-    uint64_t trimmed_number;                  /* node_number when free memory was last returned */
+    long trimmed_faults; /* the page faults when free memory was last returned */
     uv_timer_t leave;
     uv_signal_t signals[3];
     bool released; /* the leases were released, so the next run resumes none */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,6 +21,7 @@
 
 /* The period of on_periodic: network checks, retries and alerts. */
 #define PERIODIC_MS ALERTS_INTERVAL_MS
+#define TRIM_FAULTS 32 /* new pages, after which free memory is returned */
 
 /* ---- programs ---- */
 
@@ -65,19 +67,23 @@ static void watch_status(struct agent *agent)
 
     if (status == NULL)
         return;
-    alerts_update(&agent->api.alerts, status, os_clock_now());
+    alerts_update(&agent->alerts, status, os_clock_now());
     if (agent->recorder.samples > 0) /* before that, the peers may not have been heard yet */
         history_watch(&agent->recorder.history, status);
     api_fill_history(&agent->api, status);
     status_free(status);
 }
 
-/* A commit leaves free pages in the middle of each thread's heap, which glibc would keep. */
+/* Work such as a commit leaves free pages in the middle of each thread's heap, which glibc would
+ * keep. Memory cannot grow without page faults, so an idle agent is spared the search for them. */
 static void return_free_memory(struct agent *agent)
 {
-    if (agent->self.node == NULL || node_number(agent->self.node) == agent->trimmed_number)
+    struct rusage usage;
+
+    if (getrusage(RUSAGE_SELF, &usage) != 0 ||
+        usage.ru_minflt - agent->trimmed_faults < TRIM_FAULTS)
         return;
-    agent->trimmed_number = node_number(agent->self.node);
+    agent->trimmed_faults = usage.ru_minflt;
     (void)malloc_trim(0);
 }
 
@@ -398,6 +404,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                          .reader = &a->api.fetcher,
                          .program = a->system_program,
                          .host = {update_drain, restart_proxy, restart_agent, find_agent_state, a}};
+    a->api.alerts = &a->alerts;
     a->api.updater = &a->updater;
     a->api.app_lists = (struct app_lists){.table = &a->job_table};
     a->api.site.jobs = &a->job_table;

@@ -8,7 +8,7 @@
 
 #include "agent/sys/os_socket.h"
 
-#define READ_SIZE 65536
+#define READ_SIZE 16384
 
 struct write { /* one uv_write with its bytes behind it */
     uv_write_t request;

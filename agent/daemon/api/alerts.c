@@ -8,7 +8,7 @@ static void evaluate_alerts(struct api *api)
     struct status *status = self_status(api->self);
 
     if (status != NULL)
-        alerts_update(&api->alerts, status, os_clock_now());
+        alerts_update(api->alerts, status, os_clock_now());
     status_free(status);
 }
 
@@ -30,7 +30,7 @@ static json_t *encode_alert(const struct api *api, const struct alert *alert)
         json_pack("{s:o, s:{s:s, s:o}, s:o, s:b, s:b, s:o}", "labels", labels, "annotations",
                   "summary", alert->summary, "next", status_json_text(next), "startsAt",
                   status_json_time(alert->since), "fires", alert->fires, "lasts",
-                  alerts_is_active(&api->alerts, alert), "nextOverSsh", status_json_text(over_ssh));
+                  alerts_is_active(api->alerts, alert), "nextOverSsh", status_json_text(over_ssh));
     if (site_host(api) != NULL)
         json_object_set_new(json_object_get(item, "annotations"), "page",
                             json_sprintf("https://%s/", site_host(api)));
@@ -43,7 +43,7 @@ void api_get_alerts(struct api *api, struct http_request *request)
     json_t *items = json_array();
 
     evaluate_alerts(api); /* so that the alerts are as current as /v1/status */
-    for (size_t i = 0; i < api->alerts.count; i++)
-        json_array_append_new(items, encode_alert(api, &api->alerts.list[i]));
+    for (size_t i = 0; i < api->alerts->count; i++)
+        json_array_append_new(items, encode_alert(api, &api->alerts->list[i]));
     api_reply_json(request, status_json_list("AlertList", items));
 }

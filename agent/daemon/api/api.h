@@ -97,7 +97,7 @@ struct api {
     uv_timer_t restart_timer;
     uint64_t *exporters; /* sorted keys of targets known to serve metrics: targets.c */
     size_t exporter_count;
-    struct alerts alerts; /* as of the last evaluation */
+    struct alerts *alerts; /* as of the last evaluation */
     struct api_firing firing;
 };
 

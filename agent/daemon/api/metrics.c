@@ -195,10 +195,10 @@ static void write_troubles(struct exposition *e, const struct api *api, const st
                       "Cluster health as in agentctl status: 0 all good, 1 degraded, 2 failed.");
     exposition_sample(e, status->health, NULL);
     exposition_family(e, "covey_alert_firing", "1 for each of the agent's own alerts that fires.");
-    for (size_t i = 0; i < api->alerts.count; i++)
-        if (api->alerts.list[i].fires)
-            exposition_sample(e, 1, "name", api->alerts.list[i].condition->name, "subject",
-                              api->alerts.list[i].subject, NULL);
+    for (size_t i = 0; i < api->alerts->count; i++)
+        if (api->alerts->list[i].fires)
+            exposition_sample(e, 1, "name", api->alerts->list[i].condition->name, "subject",
+                              api->alerts->list[i].subject, NULL);
     exposition_family(e, "covey_trouble",
                       "1 for each problem of this node itself: its disk, its Git remotes.");
     for (size_t i = 0; i < status->trouble_count; i++)

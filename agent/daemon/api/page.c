@@ -110,7 +110,7 @@ static bool gather_page(struct api *api, struct status *status, struct page_data
                           .usage = api->usage,
                           .deployments = api->deployments,
                           .history = &api->recorder->history,
-                          .alerts = &api->alerts,
+                          .alerts = api->alerts,
                           .firing = api_firing(api, data->status),
                           .logs = api->self->config->web.logs};
     gather_events(api, data);

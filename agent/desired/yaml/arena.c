@@ -39,7 +39,7 @@ static struct arena_chunk *chunk_new(struct arena *arena, size_t need)
 void *arena_alloc(struct arena *arena, size_t size)
 {
     struct arena_chunk *chunk = arena->newest;
-    size_t align = sizeof(max_align_t);
+    size_t align = _Alignof(max_align_t);
     unsigned char *piece;
 
     if (size > SIZE_MAX - align)
