@@ -56,11 +56,16 @@ static void run_deadlines(struct http_server *server, int64_t now)
             x->retry_at = HTTP_NEVER;
             server->config.handle(server->config.context, &x->request);
         }
+        if (x->resume_at <= now) {
+            x->resume_at = HTTP_NEVER;
+            exchange_resume(x);
+        }
         if (x->deadline <= now) {
             x->deadline = HTTP_NEVER;
             shutdown(x->fd, SHUT_RDWR); /* libmicrohttpd sees the end and closes */
         }
         schedule_at(server, x->retry_at < x->deadline ? x->retry_at : x->deadline);
+        schedule_at(server, x->resume_at);
     }
     if (server->stream_count > 0)
         schedule_at(server, streams_send_heartbeat(server, now));
@@ -291,9 +296,12 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         begin(exchange, method, url);
         return exchange->stage == EXCHANGE_ANSWERED ? send_response(exchange) : MHD_YES;
     }
+    if (part > 0 && exchange->sink >= 0)
+        return relay_pass_body(exchange, data, size);
     *size = 0;
     if (part > 0)
         return append_body(exchange, data, part);
+    relay_end_body(exchange);
     if (exchange->stage == EXCHANGE_READING && !server->ending) {
         exchange->stage = EXCHANGE_DISPATCHED;
         server->config.handle(server->config.context, &exchange->request);
@@ -316,6 +324,7 @@ static void on_ended(void *context, struct MHD_Connection *connection, void **sl
     if (exchange == NULL)
         return;
     *slot = NULL;
+    relay_end_body(exchange);
     if (server->config.ended != NULL)
         server->config.ended(server->config.context, &exchange->request,
                              code == MHD_REQUEST_TERMINATED_COMPLETED_OK);
@@ -354,6 +363,8 @@ static void *open_exchange(struct http_server *server, struct MHD_Connection *co
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
     exchange->deadline = set_deadline(server, config->request_ms);
     exchange->retry_at = HTTP_NEVER;
+    exchange->resume_at = HTTP_NEVER;
+    exchange->sink = -1;
     exchange->request.local = config->unix_socket;
     exchange->request.uid = (uid_t)-1;
     if (config->unix_socket &&

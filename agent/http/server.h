@@ -118,6 +118,24 @@ void http_reply(struct http_request *request, unsigned status, const char *type,
 /* Instead of a reply: calls the handler again with this request in @ms. */
 void http_retry_in(struct http_request *request, unsigned ms);
 
+/* From @begin: the body goes to the socket @fd, and has no limit of size or time but .idle_s. The
+ * server closes @fd when the body ends or breaks off, so its reader must know the size. If that
+ * reader leaves, the rest is discarded. The handler is called as usual. */
+void http_relay_body(struct http_request *request, int fd);
+
+enum http_outcome { HTTP_PENDING, HTTP_WHOLE, HTTP_BROKEN };
+
+struct http_source {
+    int fd; /* a socket, which the server closes */
+    /* Says whether the body is whole, once @fd has ended. A client sees a broken one fail. */
+    enum http_outcome (*judge)(void *context, struct http_request *request);
+    void *context;
+};
+
+/* Replies, in the handler, with status 200 and all that @from delivers. */
+void http_relay_reply(struct http_request *request, const char *type, const char *const *headers,
+                      const struct http_source *from);
+
 #define HTTP_TOPIC_MAX 64 /* bytes, terminating zero included */
 
 /* Encodes the messages of a stream one by one, for example to compress them. */

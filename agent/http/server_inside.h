@@ -28,9 +28,11 @@ struct exchange {
     bool used;    /* has carried a request */
     bool refused; /* refused during shutdown while the handler still holds it */
     bool suspended;
-    int64_t deadline; /* microseconds, like all times here */
-    int64_t retry_at; /* set by http_retry_in; otherwise HTTP_NEVER */
-    char *path;       /* of a request that outlives its connection */
+    int64_t deadline;  /* microseconds, like all times here */
+    int64_t retry_at;  /* set by http_retry_in; otherwise HTTP_NEVER */
+    int64_t resume_at; /* set while a relay waits for its socket; otherwise HTTP_NEVER */
+    int sink;          /* set by http_relay_body; otherwise -1 */
+    char *path;        /* of a request that outlives its connection */
     struct text body;
     size_t body_seen; /* bytes received, including discarded ones */
     struct MHD_Response *response;
@@ -62,6 +64,10 @@ void exchange_answer(struct exchange *exchange, unsigned status, const char *typ
 
 /* Schedules a check of the deadlines at most @ms from now, and returns that time. */
 int64_t server_schedule_in(struct http_server *server, unsigned ms);
+
+/* Leaves in *@size the bytes that must be passed again. */
+enum MHD_Result relay_pass_body(struct exchange *exchange, const char *data, size_t *size);
+void relay_end_body(struct exchange *exchange); /* nothing if it is not relayed */
 
 int streams_open(struct http_server *server); /* ERR_NONE or ERR_IO */
 void streams_run(struct http_server *server); /* detects clients that disconnected */

@@ -31,7 +31,7 @@ static const struct access_row rows[] = {
      .options = "--user --new",
      .usage = "APP COMMAND...", .summary = "run a command with an app's settings and data"},
     {"files", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD,
-     .options = "--force --if-unchanged --no-same-owner",
+     .options = "--force --if-unchanged --no-same-owner --size",
      .usage = "APP list|get|put PATH", .summary = "copy a file or folder out of an app, or into it"},
     {"config", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
      .options = "--no-wait --plain",

@@ -18,12 +18,14 @@
 #define JOBS_LOGIN "login" /* a command of the ssh login, for the page. It does not run as root */
 
 #define JOBS_COMMAND_OUTPUT_MAX ((size_t)128 * 1024) /* bytes that are kept of its output */
-#define JOBS_COMMAND_DATA_MIB 2                      /* of a file or a listing; more is an error */
+#define JOBS_COMMAND_DATA_MIB 2 /* of a result that a view shows; more is an error */
 
 /* Files in memory. The order is no argument, because it may have credentials. */
 #define JOBS_ORDER_FD 3    /* a JSON object */
 #define JOBS_OUTPUT_FD 4   /* for the client's standard output */
 #define JOBS_MESSAGES_FD 5 /* for the client's standard error */
+
+#define JOBS_SOCKET_FD 6 /* for the page: it carries an upload or a download */
 
 #define JOBS_RESULT "result " /* a JSON object, whose members are added to the job's result */
 #define JOBS_ERROR "error "   /* an enum err_code, and its text */

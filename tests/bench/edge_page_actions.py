@@ -1,6 +1,5 @@
 """tests/bench/edge --page: the page of a device that has signed in, among few apps and many."""
 
-import base64
 import gzip
 import http.client
 import os
@@ -21,8 +20,7 @@ APPS = (3,) if SMOKE else (3, 50)
 VIEW_MS = 100
 ACTION_MS = 300
 MEMORY_MIB = 4
-DOWNLOAD_BYTES = 2 << 20  # the most that the page takes
-UPLOAD_BYTES = 512 << 10  # likewise
+FILE_MIB = 2 if SMOKE else 100
 VIEWS = {"Overview": "/", "Deployments": "/deployments", "Apps": "/apps", "an app": "/apps/shop",
          "its log": "/log?name=shop", "Data": "/data", "Nodes": "/nodes",
          "Addresses": "/addresses", "Events": "/events", "Devices": "/devices"}
@@ -48,7 +46,8 @@ class Phone:
         answer = self.ask("/sign-in", {"code": cluster.code(), "name": "phone"})
         self.cookie = answer.headers["Set-Cookie"].partition(";")[0]
 
-    def ask(self, path: str, form: dict[str, str] | None = None) -> Answer:
+    def ask(self, path: str, form: dict[str, str] | None = None,
+            file: bytes | None = None) -> Answer:
         plain = self.cluster.flock.socket("client")
         plain.settimeout(lab.WAIT_S)
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -56,13 +55,15 @@ class Phone:
         link = http.client.HTTPConnection(HOST)
         with self.tls.wrap_socket(plain, server_hostname=HOST) as link.sock:
             headers = {"Cookie": self.cookie, "Origin": ORIGIN, "Accept-Encoding": "gzip"}
-            link.request("POST" if form else "GET", path,
-                         urllib.parse.urlencode(form) if form else None, headers)
+            fields = urllib.parse.urlencode(form or {})
+            if file is not None:
+                headers["Covey-Form"] = fields
+            link.request("POST" if form else "GET", path, file or fields or None, headers)
             answer = link.getresponse()
             body = answer.read()
         if answer.headers["Content-Encoding"] == "gzip":
             body = gzip.decompress(body)
-        if answer.status != (303 if form else 200):
+        if answer.status not in (200, 303):
             raise AssertionError(f"{path} answers {answer.status}: {body[-1000:]!r}")
         return Answer(answer.headers, body)
 
@@ -75,11 +76,12 @@ class Phone:
             raise AssertionError(f"{path} is not the view of a device that has signed in")
         return took
 
-    def act(self, **form: str) -> tuple[float, str]:
+    def act(self, file: bytes | None = None, /, **form: str) -> float:
         """Runs an action on the app shop to its end. Returns the milliseconds from its POST to the
-        first view with its output or its end, and the path of that view."""
+        first view with its output or its end."""
         began = time.monotonic()
-        path = self.ask("/run", {"app": "shop", **form}).headers["Location"]
+        started = self.ask("/upload" if file else "/run", {"app": "shop", **form}, file)
+        path = started.headers["Location"]
         first = None
         while time.monotonic() < began + lab.WAIT_S:
             view = self.ask(path).body.decode()
@@ -87,7 +89,7 @@ class Phone:
             if first is None and (state != "busy" or 'class="output"' in view):
                 first = 1000 * (time.monotonic() - began)
             if first is not None and state == "ok":
-                return first, path
+                return first
             if state != "busy":
                 break
             time.sleep(0.05 if time.monotonic() < began + 1 else 0.5)  # as app.js does
@@ -99,15 +101,16 @@ def count_lost_leases(flock: lab.Flock) -> int:
     return log.count("renewed it in time") + log.count("nor the router answered")
 
 
-def move_files(cluster: PageTest, phone: Phone, holder: lab.Pi, report: Report) -> None:
-    cluster.inside("shop", f"head -c {DOWNLOAD_BYTES} /dev/urandom > ~/large")
-    _, path = phone.act(action="open", path="~/large")
-    if len(phone.ask(f"{path}?download=1").body) != DOWNLOAD_BYTES:
-        raise AssertionError("the download is not complete")
-    report.add("  after a download of 2 MiB", private_mib(holder), "MiB", goal=MEMORY_MIB)
-    file = base64.urlsafe_b64encode(os.urandom(UPLOAD_BYTES)).decode().rstrip("=")
-    phone.act(action="upload", path="~/large", file=file, force="yes")
-    report.add("  after an upload of 512 KiB", private_mib(holder), "MiB", goal=MEMORY_MIB)
+def move_file(phone: Phone, holder: lab.Pi, report: Report) -> None:
+    file, began = os.urandom(FILE_MIB << 20), time.monotonic()
+    phone.act(file, action="upload", path="~/large", size=str(len(file)), force="yes")
+    report.add(f"  after an upload of {FILE_MIB} MiB", private_mib(holder), "MiB", goal=MEMORY_MIB)
+    uploaded = time.monotonic()
+    if phone.ask("/run", {"action": "download", "app": "shop", "path": "~/large"}).body != file:
+        raise AssertionError("the download differs from the upload")
+    report.add("  after its download", private_mib(holder), "MiB", goal=MEMORY_MIB)
+    report.add("  that upload", FILE_MIB / (uploaded - began), "MiB/s")
+    report.add("  that download", FILE_MIB / (time.monotonic() - uploaded), "MiB/s")
 
 
 def measure_page(cluster: PageTest, phone: Phone, apps: int, turns: int, report: Report) -> None:
@@ -122,7 +125,7 @@ def measure_page(cluster: PageTest, phone: Phone, apps: int, turns: int, report:
     for name, samples in views.items():  # agentd keeps what it has read for some seconds
         report.add(f"  {name}, the first time", samples[0], "ms", goal=VIEW_MS)
     for name, form in ACTIONS.items():
-        samples = [phone.act(**form, value=f"{apps}-{turn}")[0] for turn in range(turns)]
+        samples = [phone.act(**form, value=f"{apps}-{turn}") for turn in range(turns)]
         report.add(f'  first result of "{name}", median', median(samples), "ms", goal=ACTION_MS,
                    samples=samples)
     samples = []
@@ -134,7 +137,7 @@ def measure_page(cluster: PageTest, phone: Phone, apps: int, turns: int, report:
     flock.settle()
     report.add("  private memory of agentd before these requests", before, "MiB")
     report.add("  after them", private_mib(holder), "MiB", goal=MEMORY_MIB)
-    move_files(cluster, phone, holder, report)
+    move_file(phone, holder, report)
     report.add("  leases lost", count_lost_leases(flock) - lost, "", goal=0)
 
 

@@ -39,7 +39,7 @@ class PageActions(PhoneTest):
         field = self.page.send("Runtime.evaluate", {
             "expression": "document.querySelector('[type=file]')"})["result"]["objectId"]
         self.page.send("DOM.setFileInputFiles", {"objectId": field, "files": [str(file)]})
-        self.page.until("document.querySelector('[data-action=upload]').checkValidity()", "no file")
+        self.page.until("document.querySelector('[data-action=upload]').checkValidity()", "no path")
         if replaces:
             self.page.evaluate("document.querySelector('[data-action=upload] .choice').click()")
         self.press("Upload the file")
@@ -161,7 +161,7 @@ class PageActions(PhoneTest):
         self.inside("shop", "echo b > ~/note")
 
     def test_5_files(self):
-        text, binary = "\n\ta </textarea> &amp; é\n", bytes(range(256)) * 2000
+        text, binary = "\n\ta </textarea> &amp; é\n", bytes(range(256)) * 40000
         upload = self.flock.folder / "up.bin"
         upload.write_bytes(binary)
         self.inside("shop", "mkdir ~/'a <b>'; seq 900000 > ~/large; printf 'a\\r\\n' > ~/dos; "
@@ -189,14 +189,16 @@ class PageActions(PhoneTest):
         self.assertEqual(self.inside("shop", "echo .; cat ~/a*/c.conf; echo ."), f".\n{text}.")
         self.upload(upload)
         self.finish()
-        for name, state, said in (("large", "bad", "at most 2 MiB"), ("dos", "ok", "edits only"),
-                                  ("up.bin", "ok", "edits only")):
+        for name in "large", "dos", "up.bin":
             self.act("Browse its data")
             self.press(name)
-            self.assertIn(said, self.finish(state))
-        self.assertEqual(bytes(self.page.evaluate(
-            "fetch(document.querySelector('a[href*=download]').href).then((a) => a.arrayBuffer())"
-            ".then((bytes) => [...new Uint8Array(bytes)])")), binary)
+            self.assertIn("edits only", self.finish())
+        saved = self.flock.folder / "downloads"
+        saved.mkdir(mode=0o777)
+        self.page.send("Page.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(saved)})
+        self.page.evaluate("document.querySelector('[data-action=download] button').click()")
+        eventually((saved / "up.bin").exists, lambda: f"downloads: {list(saved.iterdir())}")
+        self.assertEqual((saved / "up.bin").read_bytes(), binary)
 
     def test_5_only_the_checkbox_lets_an_upload_replace_a_file(self):
         upload = self.flock.folder / "motto"

@@ -31,9 +31,11 @@ class Device:
         self.cookie = ""
 
     def ask(self, path: str, form: dict[str, str] | None = None, *, base: str = ORIGIN,
-            place: str = "client", **headers: str) -> Answer:
+            place: str = "client", file: str | None = None, **headers: str) -> Answer:
         """A header's name has _ for -, and an empty value leaves it out."""
-        sent = {"Cookie": self.cookie, "Origin": ORIGIN if form is not None else "", **headers}
+        fields = urllib.parse.urlencode(form or {})
+        sent = {"Cookie": self.cookie, "Origin": ORIGIN if form is not None else "",
+                "Covey-Form": fields if file is not None else "", "Expect": "", **headers}
         options = [word for name, value in sent.items()
                    for word in ("-H", f"{name.replace('_', '-')}: {value}".strip())]
         if form is not None:
@@ -42,7 +44,7 @@ class Device:
             place, "curl", "-sSi", "-m", "20", "--noproxy", "*", "--cacert",
             self.test.flock.folder / "ca.crt", "--resolve", f"{HOST}:443:{self.test.address}",
             "--resolve", f"{HOST}:80:{self.test.address}", *options, base + path, check=False,
-            input=urllib.parse.urlencode(form or {}))
+            input=fields if file is None else file)
         if done.returncode != 0:
             raise NoAnswer(f"{base}{path}: {done.stderr}")
         head, _, body = done.stdout.partition("\n\n")
@@ -63,7 +65,9 @@ class Device:
 
     def act(self, action: str, **fields: str) -> tuple[str, str]:
         """Runs an action to its end. Returns the tone of its state, and the page's text."""
-        started = self.ask("/run", {"action": action, "confirmed": "yes", **fields})
+        form = {"action": action, "confirmed": "yes", **fields}
+        started = (self.ask("/upload", form, file=form.pop("file")) if action == "upload"
+                   else self.ask("/run", form))
         assert started.status == 303, started.text
         return self.follow(started.headers["location"])
 

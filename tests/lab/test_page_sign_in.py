@@ -2,10 +2,14 @@
 
     /usr/bin/python3 -B test_page_sign_in.py ../../build/release/bin"""
 
+import http.client
 import os
 import pwd
 import re
 import secrets
+import signal
+import ssl
+import urllib.parse
 from pathlib import Path
 
 import flock
@@ -16,6 +20,8 @@ from page_lab import HOST, ORIGIN, Device, PageTest
 TABLE = Path(__file__).resolve().parents[2] / "agent/daemon/web/action_table.c"
 PRINTED = "only-for-the-owner"
 STOP = {"action": "stop", "app": "shop", "confirmed": "yes"}
+UPLOAD = {"action": "upload", "app": "shop", "path": "~/file", "size": "2", "force": "yes"}
+DOWNLOAD = {"action": "download", "app": "shop", "path": "~/file"}
 LIMITED = "allow view,logs,restart push-only shop"
 
 
@@ -80,6 +86,9 @@ class SignIn(PageTest):
             self.assertEqual(owner.ask("/run", STOP, Origin=origin).status, 403, origin)
         self.assertEqual(owner.ask("/run", STOP, Sec_Fetch_Site="same-site").status, 403)
         self.assertEqual(owner.ask("/run?action=stop&app=shop&confirmed=yes").status, 404)
+        self.assertEqual(owner.ask("/upload", UPLOAD, file="ab", Origin="null").status, 403)
+        self.assertEqual(guest.ask("/upload", UPLOAD, file="ab").status, 403)
+        self.assertEqual(guest.ask("/run", DOWNLOAD).status, 403)
         for dest in "iframe", "script", "empty":
             self.assertNotIn(PRINTED, owner.ask(log, Sec_Fetch_Site="same-site",
                                                 Sec_Fetch_Dest=dest).body)
@@ -163,6 +172,42 @@ class SignIn(PageTest):
         self.assertIn("Remove shop?", ann.ask("/run", {"line": "destroy shop"}).text)
         self.assertIn("only an ssh key", ann.act("", line="page")[1])
         self.assertEqual(self.head(), before)
+
+    def test_5_files_of_any_size_arrive_whole_or_not_at_all(self):
+        device, text = self.sign_in("mover"), secrets.token_hex(8 << 20)
+        self.inside("shop", ": > ~/file")
+        empty = device.ask("/run", DOWNLOAD)
+        self.assertEqual((empty.status, empty.body), (200, ""))
+        state, said = device.act(**{**UPLOAD, "size": str(len(text))}, file=text)
+        self.assertEqual(state, "ok", said)
+        state, said = device.act(**{**UPLOAD, "size": "9"}, file="short")
+        self.assertEqual(state, "bad")
+        self.assertIn("has ended after 5 bytes, not 9", said)
+        state, said = device.act(**{**UPLOAD, "size": str(len(text)), "force": ""}, file=text[::-1])
+        self.assertEqual(state, "bad")
+        self.assertIn("tick the box", said)
+        self.assertIn("needs JavaScript", device.ask("/run", UPLOAD).text)
+        self.assertTrue(device.ask("/run", DOWNLOAD).body == text)
+        self.assertEqual(device.act(**{**DOWNLOAD, "path": "~/missing"})[0], "bad")
+
+    def test_5_files_that_break_off_fail_in_the_browser(self):
+        device = self.sign_in("mover")
+        self.inside("shop", "head -c 60M /dev/zero > ~/file")
+        link = self.flock.socket("client")
+        link.connect((self.address, 443))
+        tls = ssl.create_default_context(cafile=self.flock.folder / "ca.crt")
+        browser = http.client.HTTPConnection(HOST)
+        with tls.wrap_socket(link, server_hostname=HOST) as browser.sock:
+            browser.request("POST", "/run", urllib.parse.urlencode(DOWNLOAD),
+                            {"Cookie": device.cookie, "Origin": ORIGIN})
+            answer = browser.getresponse()
+            self.assertEqual((answer.status, answer.read(1)), (200, b"\0"))
+            agent = self.flock.owner().process.pid
+            job = run("pgrep", "-nP", str(agent), "-f", "job-work login").stdout
+            command = run("pgrep", "-P", job.strip()).stdout
+            os.kill(int(command), signal.SIGKILL)
+            with self.assertRaises((http.client.IncompleteRead, OSError)):
+                answer.read()
 
     def test_6_devices_end(self):
         auth = self.add_key("ann")

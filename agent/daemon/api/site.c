@@ -12,7 +12,8 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 
-#define FORM_MAX ((size_t)768 * 1024) /* bytes, as a device's browser encodes them */
+/* In bytes. A browser may encode each byte of an edited file as three. */
+#define FORM_MAX ((size_t)(3 * PAGE_EDIT_KIB + 32) * 1024)
 #define GUEST_FORM_MAX 1024
 #define COOKIE_FORMAT GUARD_COOKIE "=%s; Max-Age=%d; Path=/; Secure; HttpOnly; SameSite=Lax"
 #define COOKIE_MAX 128
@@ -153,6 +154,20 @@ static void get_devices(struct api *api, struct http_request *request,
 
 /* ---- routes ---- */
 
+bool site_is_upload(const struct http_request *request)
+{
+    return strcmp(request->method, "POST") == 0 && strcmp(request->path, PAGE_UPLOAD_PATH) == 0;
+}
+
+static json_t *read_form(const struct http_request *request)
+{
+    const char *header = http_header(request, PAGE_FORM_HEADER);
+
+    if (site_is_upload(request) && header != NULL)
+        return form_parse(header, strlen(header));
+    return form_parse(request->body, request->size);
+}
+
 /* @reader is NULL unless the device has signed in. */
 static void handle_post(struct api *api, struct http_request *request,
                         const struct page_reader *reader)
@@ -172,14 +187,14 @@ static void handle_post(struct api *api, struct http_request *request,
                        .problem = "Nothing was done, because this device is not signed in."});
         return;
     }
-    form = form_parse(request->body, request->size);
+    form = read_form(request);
     if (form == NULL)
         site_refuse(api, request, 400, "The form has something that is not text in UTF-8.");
     else if (signs_in)
         post_sign_in(api, request, form);
     else if (strcmp(request->path, PAGE_SIGN_OUT_PATH) == 0)
         post_sign_out(api, request, reader);
-    else if (strcmp(request->path, PAGE_RUN_PATH) == 0)
+    else if (strcmp(request->path, PAGE_RUN_PATH) == 0 || site_is_upload(request))
         site_run(api, request, reader, form);
     else
         uv_http_text(request, 404, "there is no form at this path\n");
@@ -197,7 +212,9 @@ static void handle_site(void *context, struct http_request *request)
     bool is_devices = strcmp(request->path, PAGE_DEVICES_PATH) == 0;
 
     queue_yield(api->queue);
-    if (api->self->stopping || api->self->revoked)
+    if (uv_http_job_id(request)[0] != '\0')
+        site_continue_task(api, request);
+    else if (api->self->stopping || api->self->revoked)
         uv_http_text(request, 503, "this agent does not serve the page now\n");
     else if (!guard_is_for_page(&headers, site_host(api)))
         uv_http_text(request, 421, "this is not the name of the page\n");
@@ -217,12 +234,17 @@ static void handle_site(void *context, struct http_request *request)
         api_get_page(api, request);
 }
 
-/* A guest must not fill agentd's memory. */
-static size_t limit_body(void *context, const struct http_request *request)
+static bool begin_request(void *context, struct http_request *request)
 {
     struct page_reader reader;
 
-    return site_find_reader(context, request, &reader) ? FORM_MAX : GUEST_FORM_MAX;
+    if (site_is_upload(request)) {
+        handle_site(context, request);
+        return true;
+    }
+    /* A guest must not fill agentd's memory. */
+    request->body_max = site_find_reader(context, request, &reader) ? FORM_MAX : GUEST_FORM_MAX;
+    return false;
 }
 
 /* ---- opening ---- */
@@ -231,7 +253,7 @@ int site_open(struct api *api, struct err *err)
 {
     struct uv_http_config config = {.unix_socket = true,
                                     .is_proxied = true,
-                                    .limit_body = limit_body,
+                                    .begin = begin_request,
                                     .handle = handle_site,
                                     .context = api};
     const struct passwd *proxy = getpwnam(PROXY_USER);

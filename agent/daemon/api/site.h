@@ -31,6 +31,9 @@ const char *site_host(const struct api *api); /* NULL: the page has no name */
 bool site_find_reader(const struct api *api, const struct http_request *request,
                       struct page_reader *reader);
 
+/* Such a request is handled before its body, which goes straight to the command. */
+bool site_is_upload(const struct http_request *request);
+
 /* Replies with @dialog in the frame of the page. */
 void site_reply(struct api *api, struct http_request *request, unsigned status,
                 const struct page_dialog *dialog);
@@ -59,6 +62,8 @@ json_t *site_list_devices(const struct api *api); /* the items of GET /v1/page/d
 
 void site_run(struct api *api, struct http_request *request, const struct page_reader *reader,
               json_t *form);
+/* For a request that has started a task, and has then waited for its own body or a download. */
+void site_continue_task(struct api *api, struct http_request *request);
 void site_get_task(struct api *api, struct http_request *request, const struct page_reader *reader);
 
 /* Fills @tasks with the newest of @reader, without their output, and returns their number. They

@@ -16,7 +16,7 @@
 #define TIMEOUT_MS (INT64_C(12) * 3600 * 1000)
 #define PATIENCE_MS 100 /* for which the first view of a task waits for its end */
 #define RETRY_MS 20
-#define KEPT_INPUT_MAX ((size_t)128 * 1024) /* bytes: twice what the editor opens */
+#define KEPT_INPUT_MAX ((size_t)2 * PAGE_EDIT_KIB * 1024) /* bytes */
 #define DOWNLOAD_NAME_MAX 100
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._- "
 
@@ -31,6 +31,21 @@ static bool is_of(const struct agent_job *job, const struct page_reader *reader)
     return job != NULL && strcmp(get_text(job, "device"), reader->id) == 0;
 }
 
+static size_t measure_output(const struct agent_job *job)
+{
+    struct stat info;
+
+    return os_fstat(job->files[AGENT_JOB_OUTPUT], &info) == 0 ? (size_t)info.st_size : 0;
+}
+
+/* The job itself gives up on a file that is larger still. */
+static bool is_too_large_to_edit(const struct agent_job *job)
+{
+    if (job->err.code == ERR_NONE)
+        return measure_output(job) > (size_t)PAGE_EDIT_KIB * 1024;
+    return job->has_reported_error && job->err.code == ERR_LIMIT;
+}
+
 static struct page_task describe_task(const struct agent_job *job)
 {
     struct page_task task = {.id = job->id,
@@ -43,7 +58,11 @@ static struct page_task describe_task(const struct agent_job *job)
 
     if (agent_job_is_running(job))
         return task;
-    task.state = job->err.code == ERR_NONE ? PAGE_TASK_SUCCEEDED : PAGE_TASK_FAILED;
+    task.is_too_large = task.action->result == ACTION_FILE && is_too_large_to_edit(job);
+    task.state = PAGE_TASK_SUCCEEDED;
+    if (job->err.code == ERR_NONE || task.is_too_large)
+        return task;
+    task.state = PAGE_TASK_FAILED;
     task.input = json_string_value(json_object_get(job->result, "input"));
     task.is_partial = job->exit.status == err_exit_status(ERR_DEGRADED);
     if (job->exit.signal != 0 || job->exit.status < 0 || job->has_reported_error)
@@ -64,57 +83,26 @@ size_t site_list_tasks(const struct api *api, const struct page_reader *reader,
     return count;
 }
 
-/* All that @job has printed, and a zero; the caller frees it. NULL: out of memory. */
-static char *read_data(const struct agent_job *job, size_t *size)
-{
-    struct stat info;
-
-    if (os_fstat(job->files[AGENT_JOB_OUTPUT], &info) != 0)
-        return NULL;
-    return agent_job_read(job, AGENT_JOB_OUTPUT, 0, (size_t)info.st_size, size);
-}
-
-/* Takes @data over. An app's file must never run as a page of this site. */
-static void reply_download(struct http_request *request, const char *path, char *data, size_t size)
-{
-    const char *slash = strrchr(path, '/');
-    char name[DOWNLOAD_NAME_MAX], disposition[DOWNLOAD_NAME_MAX + 32];
-    const char *const headers[] = {"Content-Disposition",
-                                   disposition,
-                                   "Content-Security-Policy",
-                                   "sandbox allow-downloads; default-src 'none'",
-                                   "Cross-Origin-Resource-Policy",
-                                   "same-origin",
-                                   NULL};
-
-    snprintf(name, sizeof name, "%s", slash != NULL ? slash + 1 : path);
-    for (char *c = name; *c != '\0'; c++)
-        if (strchr(NAME_CHARACTERS, *c) == NULL)
-            *c = '_';
-    snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"", name);
-    uv_http_reply(request, 200, "application/octet-stream", data, size, headers);
-}
-
 static void reply_task(struct api *api, struct http_request *request, const struct agent_job *job)
 {
     struct page_task task = describe_task(job);
     bool prints_data = task.action->result != ACTION_MESSAGES;
     bool is_refusal = task.action->result == ACTION_DEPLOYMENT && task.state == PAGE_TASK_FAILED;
-    bool has_data = (prints_data && task.state == PAGE_TASK_SUCCEEDED) || is_refusal;
-    char *data = has_data ? read_data(job, &task.data_size) : NULL;
+    bool has_kept_data =
+        prints_data && task.action->result != ACTION_DOWNLOAD && !task.is_too_large;
+    bool has_data = (has_kept_data && task.state == PAGE_TASK_SUCCEEDED) || is_refusal;
+    char *data =
+        has_data ? agent_job_read(job, AGENT_JOB_OUTPUT, 0, measure_output(job), &task.data_size)
+                 : NULL;
     char *output = agent_job_read(job, prints_data ? AGENT_JOB_MESSAGES : AGENT_JOB_OUTPUT, 0,
                                   JOBS_COMMAND_OUTPUT_MAX, NULL);
 
     task.output = output;
     task.data = data;
-    if (output == NULL || (has_data && data == NULL)) {
+    if (output == NULL || (has_data && data == NULL))
         api_reply_nomem(request);
-    } else if (has_data && http_query(request, "download") != NULL) {
-        reply_download(request, form_get(task.form, "path"), data, task.data_size);
-        data = NULL;
-    } else {
+    else
         site_reply(api, request, 200, &(struct page_dialog){PAGE_TASK, .task = &task});
-    }
     free(data);
     free(output);
 }
@@ -136,6 +124,69 @@ void site_get_task(struct api *api, struct http_request *request, const struct p
         return;
     }
     reply_task(api, request, job);
+}
+
+/* ---- uploads and downloads ---- */
+
+static int take_socket(struct agent_job *job)
+{
+    int socket = job->socket;
+
+    job->socket = -1;
+    return socket;
+}
+
+static enum http_outcome judge_download(void *context, struct http_request *request)
+{
+    const struct api *api = context;
+    const struct agent_job *job =
+        job_table_find(api->site.jobs, AGENT_JOB_COMMAND, uv_http_job_id(request));
+
+    if (agent_job_is_running(job))
+        return HTTP_PENDING;
+    return job != NULL && job->err.code == ERR_NONE ? HTTP_WHOLE : HTTP_BROKEN;
+}
+
+/* An app's file must never run as a page of this site. */
+static void reply_download(struct api *api, struct http_request *request, struct agent_job *job)
+{
+    const char *path = form_get(describe_task(job).form, "path");
+    const char *slash = strrchr(path, '/');
+    char name[DOWNLOAD_NAME_MAX], disposition[DOWNLOAD_NAME_MAX + 32];
+    const char *const headers[] = {"Content-Disposition",
+                                   disposition,
+                                   "Content-Security-Policy",
+                                   "sandbox allow-downloads; default-src 'none'",
+                                   "Cross-Origin-Resource-Policy",
+                                   "same-origin",
+                                   NULL};
+
+    snprintf(name, sizeof name, "%s", slash != NULL ? slash + 1 : path);
+    for (char *c = name; *c != '\0'; c++)
+        if (strchr(NAME_CHARACTERS, *c) == NULL)
+            *c = '_';
+    snprintf(disposition, sizeof disposition, "attachment; filename=\"%s\"", name);
+    http_relay_reply(request, "application/octet-stream", headers,
+                     &(struct http_source){take_socket(job), judge_download, api});
+}
+
+/* A download is answered with its first byte, so that an earlier failure gets its usual view. */
+void site_continue_task(struct api *api, struct http_request *request)
+{
+    struct agent_job *job =
+        job_table_find(api->site.jobs, AGENT_JOB_COMMAND, uv_http_job_id(request));
+    bool is_download = job != NULL && describe_task(job).action->result == ACTION_DOWNLOAD;
+    char path[sizeof PAGE_TASK_PATH + NODE_ID_TEXT], first;
+    bool has_begun = is_download && recv(job->socket, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
+    enum http_outcome outcome = judge_download(api, request);
+
+    snprintf(path, sizeof path, PAGE_TASK_PATH "%s", uv_http_job_id(request));
+    if (has_begun || (is_download && outcome == HTTP_WHOLE))
+        reply_download(api, request, job);
+    else if (is_download && outcome == HTTP_PENDING)
+        http_retry_in(request, RETRY_MS);
+    else
+        site_redirect(request, path, NULL);
 }
 
 /* ---- starting ---- */
@@ -163,6 +214,7 @@ static struct agent_job *start_job(struct api *api, const struct page_reader *re
                                    const struct action_call *call, struct err *err)
 {
     const struct git_repo *repo = &api->repository->repo;
+    bool is_download = call->action->result == ACTION_DOWNLOAD;
     char subject[NODE_NAME_MAX + 1];
     struct agent_job_spec spec = {.kind = AGENT_JOB_COMMAND,
                                   .subject = subject,
@@ -170,23 +222,23 @@ static struct agent_job *start_job(struct api *api, const struct page_reader *re
                                   .timeout_ms = TIMEOUT_MS,
                                   .keeps_output = true,
                                   .is_secret = true,
+                                  .has_socket = call->is_upload || is_download,
                                   .set_ids = repo->set_ids,
                                   .uid = repo->uid,
                                   .gid = repo->gid};
 
     choose_subject(api, reader, subject);
-    spec.order =
-        json_pack("{s:O, s:s, s:s, s:i, s:s, s:s, s:b, s:b}", "words", call->words, "input",
-                  call->input, "onlyApp", reader->rights.app, "granted",
-                  (int)reader->rights.granted, "device", reader->name, "id", reader->id, "isBase64",
-                  call->is_base64, "printsData", call->action->result != ACTION_MESSAGES);
+    spec.order = json_pack("{s:O, s:s, s:s, s:i, s:s, s:s, s:b, s:b, s:b}", "words", call->words,
+                           "input", call->input, "onlyApp", reader->rights.app, "granted",
+                           (int)reader->rights.granted, "device", reader->name, "id", reader->id,
+                           "isUpload", call->is_upload, "isDownload", is_download, "printsData",
+                           call->action->result != ACTION_MESSAGES);
     return job_table_start(api->site.jobs, &spec, err);
 }
 
 static void start_task(struct api *api, struct http_request *request,
                        const struct page_reader *reader, const struct action_call *call)
 {
-    char path[sizeof PAGE_TASK_PATH + NODE_ID_TEXT];
     struct err err;
     struct agent_job *job = start_job(api, reader, call, &err);
 
@@ -210,8 +262,11 @@ static void start_task(struct api *api, struct http_request *request,
                  call->summary);
         journal_note(api->journal, EFFECT_INFO, "page", text);
     }
-    snprintf(path, sizeof path, PAGE_TASK_PATH "%s", job->id);
-    site_redirect(request, path, NULL);
+    memcpy(uv_http_job_id(request), job->id, sizeof job->id);
+    if (call->is_upload && job->socket >= 0)
+        http_relay_body(request, take_socket(job));
+    else
+        site_continue_task(api, request);
 }
 
 /* Starting a program from a card that hangs would stop the event loop. */
@@ -229,13 +284,17 @@ void site_run(struct api *api, struct http_request *request, const struct page_r
 {
     struct action_call call;
     struct err err;
+    int rc;
 
     /* Such a node runs no code on a peer's word, and any peer can add a device. */
     if (reader->needs_signatures) {
         site_refuse(api, request, 403, PAGE_NEEDS_SIGNATURES);
         return;
     }
-    if (action_prepare(form, &call, &err) != ERR_NONE) {
+    rc = action_prepare(form, &call, &err);
+    if (call.is_upload != site_is_upload(request)) {
+        site_refuse(api, request, 400, "Nothing was done, because an upload needs JavaScript.");
+    } else if (rc != ERR_NONE) {
         site_refuse(api, request, 400, err.text);
     } else if (call.step == ACTION_ASK) {
         const struct page_task task = {

@@ -276,11 +276,8 @@ static int take_row(struct action_call *call, const json_t *form, struct err *er
 
         assert(field != NULL);
         call->input = form_get(form, field->name);
-        call->is_base64 = field->type == ACTION_UPLOAD;
+        call->is_upload = field->type == ACTION_UPLOAD;
     }
-    /* Otherwise a browser without scripts would make an empty file. */
-    if (rc == ERR_NONE && call->is_base64 && call->input[0] == '\0')
-        rc = err_set(err, ERR_INVALID, "The file is empty, or JavaScript is turned off.");
     call->only_shows = call->action->only_shows;
     action_fill(call->action->words, public, call->summary, sizeof call->summary);
     json_decref(public);

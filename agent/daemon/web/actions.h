@@ -43,17 +43,16 @@ enum action_field_type {
     ACTION_TEXT,
     ACTION_SECRET,
     ACTION_TEXT_AREA, /* only as standard input */
-    ACTION_UPLOAD,    /* likewise: a file, which app.js sends as base64url */
+    ACTION_UPLOAD,    /* likewise: a file, which app.js sends to PAGE_UPLOAD_PATH */
     ACTION_NODE,      /* one of the Pis */
     ACTION_CHECKBOX,  /* for the field of an override */
 };
-
-#define ACTION_UPLOAD_KIB 512
 
 enum action_result { /* what the command prints */
                      ACTION_MESSAGES,
                      ACTION_LISTING,    /* of files APP list {path} */
                      ACTION_FILE,       /* of files APP get {path} */
+                     ACTION_DOWNLOAD,   /* likewise, but it goes straight to the browser */
                      ACTION_STORE_APPS, /* this and the following ones are JSON, for page_add_app.c
                                          */
                      ACTION_STORE_APP,
@@ -120,7 +119,7 @@ struct action_call {
     bool only_shows;
     json_t *words;     /* an array of strings */
     const char *input; /* borrowed from the form; "" if there is none */
-    bool is_base64;    /* the input is */
+    bool is_upload;    /* the input is the body of the request instead */
     json_t *form;      /* the fields that make up the words, to send them again */
     char line[ACTION_LINE_MAX];
     char summary[ACTION_SUMMARY_MAX]; /* without the values, because everybody can read events */

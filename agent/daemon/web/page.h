@@ -44,6 +44,10 @@ struct page_app { /* what only that view shows; borrowed */
 #define PAGE_SIGN_OUT_PATH "/sign-out"
 #define PAGE_DEVICES_PATH "/devices"
 #define PAGE_RUN_PATH "/run"
+/* The body of an upload is the file, so its form travels in a header. */
+#define PAGE_UPLOAD_PATH "/upload"
+#define PAGE_FORM_HEADER "Covey-Form"
+#define PAGE_EDIT_KIB 256          /* the largest file that the editor opens */
 #define PAGE_TASK_PATH "/actions/" /* and its id */
 
 #define PAGE_NEEDS_SIGNATURES                                                                      \
@@ -68,6 +72,7 @@ struct page_task { /* an action that a device has asked for; borrowed */
     enum page_task_state state;
     bool is_preview;
     bool is_partial;     /* it has failed for only a part of its work */
+    bool is_too_large;   /* it has succeeded, but its file is larger than the editor allows */
     int64_t began;       /* Unix seconds */
     const char *output;  /* so far; may be NULL */
     const char *data;    /* the file or listing that it has printed, once it has succeeded */

@@ -112,10 +112,7 @@ static void put_field(struct html *html, const struct page *page, const struct a
     if (field->type == ACTION_NODE)
         put_nodes(html, page->status, field->name);
     else if (field->type == ACTION_UPLOAD)
-        html_put(
-            html,
-            "<input type=\"file\" data-kib=\"%d\" required><input type=\"hidden\" name=\"%s\">",
-            ACTION_UPLOAD_KIB, field->name);
+        html_raw(html, "<input type=\"file\" required>");
     else if (field->type == ACTION_TEXT_AREA)
         html_put(html,
                  "<textarea name=\"%s\" placeholder=\"%s\" rows=\"6\" " PAGE_PLAIN_TEXT

@@ -192,7 +192,7 @@ static void put_task(struct html *html, const struct page *page, const struct pa
     put_problem(html, task->problem);
     if (task->action->result >= ACTION_STORE_APPS)
         page_add_app(html, page, task);
-    else if (task->data != NULL || task->input != NULL)
+    else if (task->data != NULL || task->input != NULL || task->is_too_large)
         page_files(html, task);
     if (asks_now(task)) {
         put_question(html, page, task);

@@ -12,7 +12,6 @@
 #define ENTRIES_SHOWN 1000
 #define NAME_COLUMN 12 /* of a line of the listing, after the size */
 #define ENTRY_MAX 300  /* bytes of such a line; a name has at most 255 */
-#define EDIT_KIB 64
 
 static void put_entry_form(struct html *html, const char *action, const char *app)
 {
@@ -59,8 +58,8 @@ static void put_listing(struct html *html, const struct page_task *task)
  * characters that could mislead a reader. */
 static bool is_editable(const char *data, size_t size)
 {
-    if (size > (size_t)EDIT_KIB * 1024 || strcspn(data, "\r") != size ||
-        utf8_valid_length(data, size) != size || quote_has_marks(data, size))
+    if (strcspn(data, "\r") != size || utf8_valid_length(data, size) != size ||
+        quote_has_marks(data, size))
         return false;
     for (size_t i = 0; i < size; i++)
         if (utf8_direction_control(&data[i], size - i) != 0)
@@ -101,9 +100,7 @@ static void put_unsaved(struct html *html, const struct page_task *task)
 
 static void put_file(struct html *html, const struct page_task *task)
 {
-    char size[SIZE_TEXT];
-
-    if (is_editable(task->data, task->data_size)) {
+    if (!task->is_too_large && is_editable(task->data, task->data_size)) {
         json_t *form = json_copy((json_t *)task->form);
 
         (void)json_object_set_new(form, "checksum",
@@ -115,11 +112,10 @@ static void put_file(struct html *html, const struct page_task *task)
         html_put(html,
                  "<p class=\"reason\">The page edits only plain text in UTF-8, with Unix line "
                  "ends and at most %d KiB.</p>",
-                 EDIT_KIB);
+                 PAGE_EDIT_KIB);
     }
-    html_put(html,
-             "<p><a class=\"button\" href=\"" PAGE_TASK_PATH "%s?download=1\">Download %s</a></p>",
-             task->id, size_format(task->data_size, size));
+    page_form_begin(html, action_find("download"), task->form);
+    html_raw(html, "<button>Download the file</button></form>");
 }
 
 void page_files(struct html *html, const struct page_task *task)

@@ -9,7 +9,6 @@
 #include <uv.h>
 
 #include "agent/daemon/web/uv_gzip.h"
-#include "proto/base/id.h"
 #include "proto/base/quote.h"
 
 #define FILES_BODY_MAX ((size_t)1 << 20) /* bytes of the files of one commit */
@@ -31,11 +30,17 @@ struct uv_http {
 struct own_request {
     struct http_request request;
     bool is_proxied;
+    char job_id[NODE_ID_TEXT];
 };
 
 bool uv_http_is_proxied(const struct http_request *request)
 {
     return ((const struct own_request *)request)->is_proxied;
+}
+
+char *uv_http_job_id(struct http_request *request)
+{
+    return ((struct own_request *)request)->job_id;
 }
 
 /* ---- answers ---- */
@@ -166,8 +171,9 @@ static void begin(void *context, struct http_request *request)
     request->local = request->local && !http->config.is_proxied;
     if (request->local && strcmp(request->path, "/v1/files") == 0)
         request->body_max = FILES_BODY_MAX;
-    if (http->config.limit_body != NULL)
-        request->body_max = http->config.limit_body(http->config.context, request);
+    uv_http_job_id(request)[0] = '\0';
+    if (http->config.begin != NULL && http->config.begin(http->config.context, request))
+        return;
     if (length != NULL && strtoull(length, NULL, 10) > HTTP_BODY_MAX + HTTP_DRAIN_MAX)
         refuse_body(request);
 }

@@ -5,6 +5,7 @@
 #define COVEY_WEB_UV_HTTP_H
 
 #include "agent/http/server.h"
+#include "proto/base/id.h"
 
 #define HTTP_BODY_MAX 65536          /* bytes of a request's body; more is answered by 413 */
 #define HTTP_DRAIN_MAX (1024 * 1024) /* bytes beyond, read to be able to answer; then it is cut */
@@ -22,8 +23,9 @@ struct uv_http_config {
     int fd; /* listening socket; owned by the server from then on */
     bool unix_socket;
     bool is_proxied; /* its Unix socket is for the reverse proxy, so no request is .local */
-    /* The bytes that the body of this request may have. NULL: HTTP_BODY_MAX. */
-    size_t (*limit_body)(void *context, const struct http_request *request);
+    /* Called after the headers; may be NULL. It may change .body_max. True: it has replied, or
+     * relays the body. */
+    bool (*begin)(void *context, struct http_request *request);
     /* Host headers that are served, without a port; any other name is answered by 421. Ignored for
      * a unix socket. "localhost" and every IP address are served too: a name can be rebound to this
      * host by whoever owns it, an address cannot (RFC 9110 section 7.4). */
@@ -38,6 +40,9 @@ int uv_http_create(struct uv_loop_s *loop, const struct uv_http_config *config,
 
 /* Whether @request has come to a server with .is_proxied. */
 bool uv_http_is_proxied(const struct http_request *request);
+
+/* Room for the id of the job that serves @request, NODE_ID_TEXT bytes. It begins as "". */
+char *uv_http_job_id(struct http_request *request);
 
 /* http_reply with a @body from malloc. Every answer has nosniff, no-referrer and, unless @headers
  * say otherwise, "Cache-Control: no-store". JSON and messages pass through quote_filter. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "agent/core/node_troubles.h"
@@ -99,6 +100,8 @@ static void remove_job(struct job_table *table, struct agent_job *job)
     *at = job->next;
     uv_job_close(job->process, kinds[job->spec.kind].own_group ? SIGKILL : SIGTERM);
     close_files(job);
+    if (job->socket >= 0)
+        close(job->socket);
     json_decref(job->spec.order);
     json_decref(job->result);
     free(job);
@@ -178,14 +181,26 @@ static void on_done(void *context, const struct uv_job_result *result)
         close_files(job);
 }
 
+/* Returns the end for the process, or -1. */
+static int open_socket(struct agent_job *job)
+{
+    int ends[2] = {-1, -1};
+
+    if (job->spec.has_socket)
+        (void)socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends);
+    job->socket = ends[0];
+    return ends[1];
+}
+
 static int spawn_process(const struct job_table *table, struct agent_job *job, struct err *err)
 {
-    int order = memfd_create("order", MFD_CLOEXEC), rc;
+    int order = memfd_create("order", MFD_CLOEXEC), far_end = open_socket(job), rc;
     char socket[PATH_MAX];
     const char *const args[] = {
         table->agentctl, "--socket", socket, JOBS_COMMAND, kinds[job->spec.kind].name,
         job->id,         NULL};
-    const int files[] = {order, job->files[AGENT_JOB_OUTPUT], job->files[AGENT_JOB_MESSAGES]};
+    const int files[] = {order, job->files[AGENT_JOB_OUTPUT], job->files[AGENT_JOB_MESSAGES],
+                         far_end};
     const struct uv_job_spec spec = {.args = args,
                                      .set_ids = job->spec.set_ids,
                                      .uid = job->spec.uid,
@@ -193,11 +208,13 @@ static int spawn_process(const struct job_table *table, struct agent_job *job, s
                                      .own_group = kinds[job->spec.kind].own_group,
                                      .timeout_ms = job->spec.timeout_ms,
                                      .files = files,
-                                     .file_count = sizeof files / sizeof files[0],
+                                     .file_count =
+                                         sizeof files / sizeof files[0] - !job->spec.has_socket,
                                      .line = on_line,
                                      .done = on_done,
                                      .context = job};
-    bool has_files = files[0] >= 0 && files[1] >= 0 && files[2] >= 0;
+    bool has_files =
+        files[0] >= 0 && files[1] >= 0 && files[2] >= 0 && (far_end >= 0 || !job->spec.has_socket);
 
     snprintf(socket, sizeof socket, "%.4000s/agent.sock", table->self->config->run_dir);
     if (has_files && json_dumpfd(job->spec.order, order, JSON_COMPACT) == 0 &&
@@ -207,6 +224,8 @@ static int spawn_process(const struct job_table *table, struct agent_job *job, s
         rc = err_set(err, ERR_IO, "%s", strerror(errno));
     if (order >= 0)
         close(order);
+    if (far_end >= 0)
+        close(far_end);
     return rc;
 }
 

@@ -40,6 +40,7 @@ struct agent_job_spec {
     int64_t timeout_ms; /* then it is killed; 0: never */
     bool keeps_output;  /* after .ended, for a client */
     bool is_secret;     /* only the process keeps the order */
+    bool has_socket;    /* as JOBS_SOCKET_FD */
     uint64_t tag;       /* the caller's own */
     bool set_ids;       /* it runs as .uid and .gid, and not as root */
     uid_t uid;
@@ -52,6 +53,7 @@ struct agent_job {
     char id[NODE_ID_TEXT], subject[NODE_NAME_MAX + 1];
     struct uv_job *process;       /* NULL: it has ended */
     int files[AGENT_JOB_STREAMS]; /* -1: closed */
+    int socket;                   /* this end, until the caller takes it and sets -1 */
     json_t *result;               /* NULL: none yet */
     struct err err;
     struct uv_job_result exit; /* its status is -1 if the process could not be started */

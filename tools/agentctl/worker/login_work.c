@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
-#include "proto/base/encoding.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/login/os_login.h"
@@ -26,7 +25,7 @@ struct login_order {
     char *words[LOGIN_WORDS_MAX];
     int count;
     const char *input;
-    int is_base64; /* the input is */
+    int is_upload, is_download; /* JOBS_SOCKET_FD is its input, or its output */
     int prints_data;
     char author[AUTHOR_MAX];
 };
@@ -41,8 +40,8 @@ static bool read_order(json_t *json, struct login_order *order)
                     "onlyApp", &app, "granted", &granted, "device", &device, "id", &id) != 0 ||
         json_array_size(words) >= LOGIN_WORDS_MAX)
         return false;
-    if (json_unpack(json, "{s:b, s:b}", "isBase64", &order->is_base64, "printsData",
-                    &order->prints_data) != 0)
+    if (json_unpack(json, "{s:b, s:b, s:b}", "isUpload", &order->is_upload, "isDownload",
+                    &order->is_download, "printsData", &order->prints_data) != 0)
         return false;
     snprintf(order->key.app, sizeof order->key.app, "%s", app);
     order->key.granted = (unsigned)granted;
@@ -55,34 +54,18 @@ static bool read_order(json_t *json, struct login_order *order)
     return order->count > 0;
 }
 
-static bool write_input(const struct login_order *order, int file)
-{
-    size_t length = strlen(order->input), size = 0;
-    char *bytes;
-    bool is_written;
-
-    if (!order->is_base64)
-        return os_write_all(file, order->input, length);
-    bytes = malloc(length + 1);
-    errno = bytes != NULL ? EINVAL : ENOMEM;
-    is_written = bytes != NULL &&
-                 base64_decode(BASE64_URL, order->input, length, bytes, length, &size) &&
-                 os_write_all(file, bytes, size);
-    free(bytes);
-    return is_written;
-}
-
 /* Gives this process what sshd gives a login. False: see errno. */
 static bool begin_session(const struct login_order *order, int output)
 {
     const struct passwd *user = getpwuid(geteuid());
     int input = memfd_create("input", MFD_CLOEXEC);
 
-    if (dup2(output, STDOUT_FILENO) < 0 ||
+    if (dup2(order->is_download ? JOBS_SOCKET_FD : output, STDOUT_FILENO) < 0 ||
         dup2(order->prints_data ? JOBS_MESSAGES_FD : output, STDERR_FILENO) < 0)
         return false;
-    if (input < 0 || !write_input(order, input) || lseek(input, 0, SEEK_SET) != 0 ||
-        dup2(input, STDIN_FILENO) < 0)
+    if (input < 0 || !os_write_all(input, order->input, strlen(order->input)) ||
+        lseek(input, 0, SEEK_SET) != 0 ||
+        dup2(order->is_upload ? JOBS_SOCKET_FD : input, STDIN_FILENO) < 0)
         return false;
     if (user == NULL || setenv("HOME", user->pw_dir, 1) != 0 || chdir(user->pw_dir) != 0)
         return false;

@@ -136,9 +136,20 @@
     else sent = performance.now();
   }
 
+  // Shows the answer to a form that this script has sent. @url is where it has led, if anywhere.
+  function showAnswer(html, type, url) {
+    if (!type?.startsWith("text/html")) return setLost(true);
+    history.pushState(null, "", url || "#refused");
+    hasOwnHistory = true;
+    $("page").replaceChildren();
+    show(html);
+    scrollTo(0, 0);
+    sent = -Infinity;
+  }
+
   // No Pi keeps the .env of a refused file. So its form is sent without leaving this page, whose
   // memory has the text for the next form.
-  let pastedEnv = "";
+  let pastedEnv = "", hasOwnHistory = false;
   async function sendWithEnv(event) {
     const form = event.target, env = form.elements.env?.value;
     if (event.defaultPrevented || !env) return;
@@ -146,32 +157,36 @@
     try {
       const answer = await fetch(form.getAttribute("action"),
         { method: "POST", body: new URLSearchParams(new FormData(form)) });
-      const html = await answer.text();
-      if (!answer.headers.get("Content-Type")?.startsWith("text/html")) return setLost(true);
       pastedEnv = env;
-      history.pushState(null, "", answer.redirected ? answer.url : "#refused");
-      $("page").replaceChildren();
-      show(html);
-      scrollTo(0, 0);
-      sent = -Infinity;
+      showAnswer(await answer.text(), answer.headers.get("Content-Type"), answer.redirected && answer.url);
     } catch { setLost(true); }
   }
 
-  // A file travels as text in the hidden field after its own. The form waits until that is filled.
-  function readUpload({ target: input }) {
-    if (input.type !== "file") return;
-    const file = input.files[0], kib = input.dataset.kib, reader = new FileReader();
-    const fits = file?.size <= kib * 1024;
-    input.setCustomValidity(fits ? "The file is being read." : `Choose a file of at most ${kib} KiB, or use ssh.`);
-    if (!fits) return;
-    reader.onload = () => {
-      if (input.files[0] !== file) return;
-      input.nextElementSibling.value = reader.result.slice(reader.result.lastIndexOf(",") + 1)
-        .replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
-      input.form.elements.path.value ||= `~/${file.name}`;
-      input.setCustomValidity("");
+  function suggestPath({ target: input }) {
+    if (input.type === "file" && input.files[0]) input.form.elements.path.value ||= `~/${input.files[0].name}`;
+  }
+
+  // The file is the body, and the other fields travel in a header. fetch reports no progress.
+  function sendFile(event) {
+    const form = event.target, file = form.querySelector("[type=file]")?.files[0];
+    if (event.defaultPrevented || !file) return;
+    event.preventDefault();
+    const fields = new URLSearchParams(new FormData(form)), request = new XMLHttpRequest();
+    const button = form.querySelector("button");
+    fields.set("size", file.size);
+    button.disabled = true;
+    request.upload.onprogress = ({ loaded, total }) => {
+      button.textContent = `${Math.floor(100 * loaded / (total || 1))} % sent. Keep this page open.`;
     };
-    reader.readAsDataURL(file);
+    request.onerror = () => {
+      button.disabled = false;
+      button.textContent = "The connection broke off. Upload it again";
+    };
+    request.onload = () => showAnswer(request.responseText, request.getResponseHeader("Content-Type"),
+      request.status === 200 && request.responseURL);
+    request.open("POST", "/upload");
+    request.setRequestHeader("Covey-Form", fields);
+    request.send(file);
   }
 
   // navigator.clipboard exists only with HTTPS.
@@ -253,10 +268,11 @@
     tick();
   }
 
-  document.addEventListener("change", readUpload);
+  document.addEventListener("change", suggestPath);
   document.addEventListener("submit", sendOnce);
   document.addEventListener("submit", sendWithEnv);
-  addEventListener("popstate", () => { if (pastedEnv) location.reload(); });
+  document.addEventListener("submit", sendFile);
+  addEventListener("popstate", () => { if (hasOwnHistory) location.reload(); });
   document.addEventListener("click", copyCommand);
   if (location.pathname === "/log")
       return; // log.js keeps that page fresh

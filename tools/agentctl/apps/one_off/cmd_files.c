@@ -45,10 +45,13 @@ static int run_transfer(const struct context *context, const char *app, const ch
     char self[PATH_MAX], operation[OPERATION_SIZE];
     const char *words[] = {self, "files-work", "--", verb, path, NULL, NULL, NULL, NULL};
     const char *checksum = option_value(context, "--if-unchanged");
+    const char *size_text = option_value(context, "--size");
+    const uint64_t size = size_text != NULL ? strtoull(size_text, NULL, 10) : 0;
     /* As an operation, it does not take a lost connection for the end of its input. */
     const struct one_off command = {.workload = app,
                                     .argv = words,
                                     .input = is_put ? STDIN_FILENO : -1,
+                                    .input_size = size_text != NULL ? &size : NULL,
                                     .output = STDOUT_FILENO,
                                     .operation = is_put ? operation : NULL,
                                     .is_direct = !is_put || text_ends_with(path, "/"),
@@ -56,6 +59,8 @@ static int run_transfer(const struct context *context, const char *app, const ch
     struct err err;
     int status = 0;
 
+    if (size_text != NULL && (!is_put || size_text[strspn(size_text, "0123456789")] != '\0'))
+        return usage("files", "takes --size only with put, and with a number of bytes");
     /* An older files-work ignores the checksum. Without "force", it then replaces nothing. */
     if (option_given(context, "--force")) {
         words[text_list_count(words)] = "force";
@@ -226,6 +231,7 @@ static const struct command_option files_options[] = {
     {"--force", .help = "with put: replace what exists, and keep it in ~/files-replaced"},
     {"--if-unchanged", "SUM",
      .help = "for the page's editor: put replaces only the file it has opened"},
+    {"--size", "BYTES", .help = "with put: change nothing unless the input has that size"},
     {"--no-same-owner", .help = "with put: an archive's files get the owner of their folder"},
     {0},
 };

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -42,10 +43,11 @@ struct client {
     char node[NODE_NAME_MAX + 1]; /* "": that of the agent */
     json_int_t id, sequence;
     int signals;
-    int fifo;         /* for the direct stream; -1: it has none, or that input has ended */
-    bool has_fifo;    /* or has had one */
-    uint64_t relayed; /* bytes of that stream that went through another node instead */
-    bool is_raw;      /* the terminal, which had .modes before */
+    int fifo;            /* for the direct stream; -1: it has none, or that input has ended */
+    bool has_fifo;       /* or has had one */
+    uint64_t input_read; /* bytes */
+    uint64_t relayed;    /* bytes of that stream that went through another node instead */
+    bool is_raw;         /* the terminal, which had .modes before */
     struct termios modes;
     struct stream streams[STREAMS];
     char text[BASE64_TEXT(ONE_OFF_CHUNK)];
@@ -91,16 +93,22 @@ static int write_output(struct stream *output, struct err *err)
     return ERR_NONE;
 }
 
-/* An operation cannot be taken back once its input has ended. So unless that input is a file, a
- * lost connection gets the time to show on the outputs, or as a signal. */
+/* An operation cannot be taken back once its input has ended. So unless that input is a file or
+ * has a known size, a lost connection gets the time to show on the outputs, or as a signal. */
 static int confirm_end_of_input(const struct client *c, struct err *err)
 {
     struct pollfd signs[] = {{.fd = c->streams[OUTPUT].fd},
                              {.fd = c->streams[ERRORS].fd},
                              {.fd = c->signals, .events = POLLIN}};
+    const uint64_t *size = c->command->input_size;
     bool is_file = lseek(c->command->input, 0, SEEK_CUR) >= 0;
 
-    if (c->command->operation == NULL || is_file)
+    if (size != NULL && c->input_read != *size)
+        return err_set(err, ERR_CONFLICT,
+                       "the input has ended after %" PRIu64 " bytes, not %" PRIu64
+                       ", so nothing was changed",
+                       c->input_read, *size);
+    if (c->command->operation == NULL || is_file || size != NULL)
         return ERR_NONE;
     if (poll(signs, sizeof signs / sizeof signs[0], HANGUP_MS) != 0)
         return err_set(err, ERR_CONFLICT, "the input was interrupted, so nothing was changed");
@@ -160,6 +168,7 @@ static int serve_streams(struct client *c, int pause_ms, struct err *err)
         return err_set(err, ERR_CONFLICT, "the command was interrupted");
     if (fds[INPUT].revents != 0) {
         rc = read_input(&s[INPUT], err);
+        c->input_read += s[INPUT].size;
         if (s[INPUT].fd < 0)
             rc = confirm_end_of_input(c, err);
     }

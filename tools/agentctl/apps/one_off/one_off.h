@@ -11,6 +11,7 @@ struct one_off {
     int output;              /* its standard error goes to this program's */
     const int *errors;       /* unless this names another descriptor */
     const char *file;        /* NULL, or the absolute path of .input, or without one, of .output */
+    const uint64_t *input_size; /* NULL, or the bytes without which .input is not whole */
     /* A name makes it an operation, which the agent finishes alone once the input is complete. */
     const char *operation;
     bool is_beside_image; /* it is a program of the Pi, even if the workload has an image */
