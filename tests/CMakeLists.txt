@@ -68,7 +68,9 @@ set_tests_properties(layers layers.self sentences docs.limits
 add_test(NAME unit.run_summary
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_summary.py)
 add_test(NAME unit.steps COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_steps.py)
-set_tests_properties(unit.run_summary unit.steps
+add_test(NAME unit.run_release
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_release.py)
+set_tests_properties(unit.run_summary unit.steps unit.run_release
   PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 add_test(NAME unit.card

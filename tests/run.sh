@@ -31,8 +31,10 @@ usage: tests/run.sh                   unit tests, simulations and the short lab 
                                       the package on Debian 13, Kubernetes (needs micromamba), the
                                       shop and the previous release
        tests/run.sh --all             every test but those of --release; all seeds are fixed
-       tests/run.sh --release         what is left: virtual machines, the long package journeys, the
-                                      long simulations, the models and each benchmark's smallest form
+       tests/run.sh --release [MINUTES]
+                                      what is left: virtual machines, the long package journeys, the
+                                      long simulations, the models and each benchmark's smallest form.
+                                      It goes on where it has stopped, and begins none after MINUTES
        tests/run.sh --search MINUTES  looks for new bugs with new seeds, the fuzzers and the campaign
        tests/run.sh --build [NAME...] only installs and builds, for all tests or for these
        tests/run.sh NAME...           only these tests: lab.proxy, 'unit.*'
@@ -155,9 +157,13 @@ package_groups() {
 staged=false selection=() reports=()
 case ${1:-} in
 -h | --help) usage && exit 0 ;;
---ci | --all | --release)
+--ci | --all)
     (($# == 1)) || die "$1 takes no other argument; tests/run.sh NAME runs any one test"
     mode=${1#--} staged=true
+    ;;
+--release)
+    [[ $# -le 2 && ${2:-1} =~ ^[1-9][0-9]{0,4}$ ]] || die "--release takes a number of minutes, or nothing"
+    mode=release staged=true
     ;;
 --search)
     [[ $# == 2 && $2 =~ ^[1-9][0-9]{0,4}$ ]] || die "--search needs a number of minutes, such as --search 60"
@@ -218,7 +224,7 @@ names) run_tests release "${selection[@]}" ;;
 options) run_ctest release "${selection[@]}" ;;
 ci) run_ci_stages ;;
 all) run_all_stages ;;
-release) run_tests release -L '^release$' ;;
+release) exec /usr/bin/python3 -B tests/release.py build/release "$(name_sources)" "${@:2}" ;;
 esac
 step "Done"
 /usr/bin/python3 -B tests/summary.py --times "$results/times.txt" "${reports[@]}"

@@ -183,6 +183,12 @@ run_all_stages() {
     run_linters
 }
 
+# Prints the commit, followed by a hash of the changes since then if there are any.
+name_sources() {
+    git rev-parse --short HEAD | tr -d '\n'
+    git diff --quiet HEAD || git diff HEAD | sha256sum | sed -E 's/(.{6}).*/+\1/'
+}
+
 # search MINUTES
 search() {
     step "Building the fuzzers"
