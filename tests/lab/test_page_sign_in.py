@@ -209,6 +209,21 @@ class SignIn(PageTest):
             with self.assertRaises((http.client.IncompleteRead, OSError)):
                 answer.read()
 
+    def test_5_the_overview_sets_up_the_precautions(self):
+        def offered():
+            return re.findall(r'data-action="([\w-]+)"', device.ask("/").body)
+
+        device, disk = self.sign_in("careful"), self.flock.folder / "backup"
+        self.assertIn('Run "add alerts"', Device(self).ask("/").text)
+        self.assertEqual(offered(), ["add-alerts", "no-alerts", "add-offsite", "no-offsite"])
+        self.assertEqual(device.act("add-alerts", url="http://127.0.0.1:9/topic")[0], "ok")
+        self.assertEqual(offered(), ["add-offsite", "no-offsite"])
+        disk.mkdir()
+        state, said = device.act("add-offsite", destination=str(disk), key="")
+        self.assertEqual(state, "ok", said)
+        self.assertIn("restic", said)
+        self.assertEqual(offered(), [])
+
     def test_6_devices_end(self):
         auth = self.add_key("ann")
         ann, bob = self.sign_in("ann", **auth), self.sign_in("bob", **self.add_key("bob"))

@@ -158,6 +158,15 @@ static const struct action actions[] = {
     {"store", "Connect the store", "store add {url} --json", ACTION_NEW_APP,
      .result = ACTION_STORE,
      .fields = {{"url", "The Git repository of a store", .example = "https://github.com/..."}}},
+
+    {"add-alerts", "Send alerts there", "add alerts --seal NTFY_URL", ACTION_ALERTS, .input = "url",
+     .fields = {{"url", "A topic of ntfy", .example = "https://ntfy.sh/a-topic-of-yours"}}},
+    {"no-alerts", "Do without alerts", "decline alerts", .group = ACTION_ALERTS},
+    {"add-offsite", "Back up there, and show the recovery sheet", "add offsite {destination}",
+     ACTION_OFFSITE, .input = "key",
+     .fields = {{"destination", "Destination", .example = "usb:BACKUP"},
+                {"key", "For sftp: or s3:, its key", "", ACTION_TEXT_AREA, true}}},
+    {"no-offsite", "Do without them", "decline offsite", .group = ACTION_OFFSITE},
 };
 /* clang-format on */
 
@@ -175,7 +184,10 @@ const char *action_group_title(enum action_group group)
                                                       [ACTION_DATA] = "Go back, or move",
                                                       [ACTION_FILES] = "Files",
                                                       [ACTION_REMOVAL] = "Remove",
-                                                      [ACTION_NEW_APP] = "Add an app"};
+                                                      [ACTION_NEW_APP] = "Add an app",
+                                                      [ACTION_ALERTS] = "No alert reaches you",
+                                                      [ACTION_OFFSITE] =
+                                                          "No backup leaves the house"};
 
     return titles[group];
 }

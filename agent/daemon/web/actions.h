@@ -29,6 +29,8 @@ enum action_group {
     ACTION_FILES,
     ACTION_REMOVAL,
     ACTION_NEW_APP, /* in the view of all apps */
+    ACTION_ALERTS,  /* this and the next are in the overview, until it is set up or declined */
+    ACTION_OFFSITE,
     ACTION_GROUPS
 };
 

@@ -5,6 +5,7 @@
 #include "agent/core/health/summary.h"
 #include "agent/daemon/web/actions.h"
 #include "agent/daemon/web/page_parts.h"
+#include "agent/desired/policy/precautions.h"
 
 #define SSH_START "ssh covey@"
 
@@ -284,5 +285,28 @@ void page_new_app(struct html *html, const struct page *page)
         return;
     html_raw(html, "<section class=\"card slim\" data-key=\"new-app\" aria-label=\"New app\">");
     put_group(html, &offer, ACTION_NEW_APP);
+    html_raw(html, "</section>\n");
+}
+
+void page_precautions(struct html *html, const struct page *page)
+{
+    const struct desired *desired = page->status->desired;
+    const struct precautions missing =
+        desired != NULL ? precautions_missing(desired) : (struct precautions){0};
+    const struct offer offer = {.page = page};
+    const char *line = precautions_describe(missing);
+
+    if (line == NULL)
+        return;
+    if (!may_act(page->reader) || !has_offer(&offer, ACTION_ALERTS)) {
+        html_put(html, "<p class=\"pushed\"><span class=\"quiet\">%s</span></p>\n", line);
+        return;
+    }
+    html_raw(html,
+             "<section class=\"card slim\" data-key=\"precautions\" aria-label=\"Precautions\">");
+    if (missing.alerts)
+        put_group(html, &offer, ACTION_ALERTS);
+    if (missing.offsite)
+        put_group(html, &offer, ACTION_OFFSITE);
     html_raw(html, "</section>\n");
 }

@@ -5,7 +5,6 @@
 
 #include "agent/core/health/outage.h"
 #include "agent/daemon/web/workload_state.h"
-#include "agent/desired/policy/precautions.h"
 
 #define NODES_SHOWN 8
 #define APPS_SHOWN 18
@@ -367,19 +366,11 @@ static void put_commit(struct html *html, const struct status *status)
     html_raw(html, "</p>\n");
 }
 
-static void put_precautions(struct html *html, const struct desired *desired)
-{
-    const char *line = desired != NULL ? precautions_describe(precautions_missing(desired)) : NULL;
-
-    if (line != NULL)
-        html_put(html, "<p class=\"pushed\"><span class=\"quiet\">%s</span></p>\n", line);
-}
-
 void page_overview(struct html *html, const struct page *page)
 {
     page_alerts(html, page);
     put_commit(html, page->status);
-    put_precautions(html, page->status->desired);
+    page_precautions(html, page);
     html_raw(html, "<div class=\"glance\">\n");
     put_apps(html, page);
     html_raw(html, "<div class=\"side\">");

@@ -47,6 +47,9 @@ void page_rescue(struct html *html, const struct page *page, const struct summar
 void page_app_actions(struct html *html, const struct page *page); /* needs page->app */
 void page_new_app(struct html *html, const struct page *page);
 
+/* Reminds of alerts and off-site backups, with their forms if the reader may use them. */
+void page_precautions(struct html *html, const struct page *page);
+
 /* page_files.c: task->data, as a listing or as a file; or task->input, which was not saved. */
 void page_files(struct html *html, const struct page_task *task);
 
