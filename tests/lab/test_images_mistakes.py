@@ -114,10 +114,13 @@ class Mistakes(ImageTest):
         """As the entrypoint of Immich's PostgreSQL demands."""
         check = Layer().link("/linked", "/srv").folder("/srv/db")
         check.file("/entrypoint.sh", """#!/bin/sh
-stat -f -c %T /data /linked/db | grep -i -e overlay -e unknown || exec "$@"
+stat -f -c %T /data /linked/db /not/there | grep -i -e overlay -e unknown || exec "$@"
+touch /refused
 """)
         self.image("add", "picky", self.registry.push(
-            "picky:1", images.dropping("picky").changed(check)), "--volume", "/linked/db")
+            "picky:1", images.dropping("picky").changed(check)), "--volume", "/linked/db",
+            "--volume", "/not/there")
+        self.assertEqual(self.sh("picky", "ls /refused 2>&-; stat -c %a /not /not/there"), "755\n755")
         self.add("picky", "first")
         both = Layer().file("data/put", "in the volume").file("etc/put", "beside it")
         self.shell("files", "picky", "put", "/", input=both.archive.decode())

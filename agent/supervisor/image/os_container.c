@@ -12,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "agent/desired/image/container.h"
@@ -54,17 +55,21 @@ static void add_device_groups(struct bundle_user *user)
         user->groups[user->group_count++] = groups[i];
 }
 
-/* A volume that the image lacks has nothing to be filled with. It belongs to the program's user. */
+/* A volume that the image lacks belongs to the program's user. The shim has made it, unless the
+ * overlay was mounted before it was declared. */
 static int make_volume(int root, const char *path, const struct bundle_user *user, struct err *err)
 {
-    int volume = os_root_open(root, path, O_PATH), rc = ERR_NONE;
+    int volume = os_root_open(root, path, O_RDONLY | O_DIRECTORY), rc = ERR_NONE;
+    bool is_missing = volume < 0 && errno == ENOENT;
+    bool is_unowned = volume >= 0 && fgetxattr(volume, LAYER_UNOWNED, NULL, 0) >= 0;
 
-    if (volume < 0) {
+    if (is_missing)
         volume = os_root_make_folder(root, path, 0, 0);
-        if (volume < 0 || fchown(volume, user->uid, user->gid) != 0 ||
-            !os_layer_write(volume, LAYER_VOLUME, "1"))
-            rc = err_errno(err, ERR_IO, errno, "create the volume %.200s", path);
-    }
+    if ((is_missing || is_unowned) && (volume < 0 || fchown(volume, user->uid, user->gid) != 0 ||
+                                       !os_layer_write(volume, LAYER_VOLUME, "1")))
+        rc = err_errno(err, ERR_IO, errno, "create the volume %.200s", path);
+    if (rc == ERR_NONE && is_unowned)
+        (void)fremovexattr(volume, LAYER_UNOWNED);
     if (volume >= 0)
         close(volume);
     return rc;

@@ -14,6 +14,7 @@
 #define LAYER_RESET "trusted.covey.reset"     /* the label of its reset: os_reset.h */
 #define LAYER_MARK "user.covey.written"       /* of a file: OVERLAY_MARK */
 #define LAYER_VOLUME "user.covey.volume"      /* of a directory: os_volumes.h */
+#define LAYER_UNOWNED "user.covey.unowned"    /* of a new volume: it is still root's */
 #define LAYER_OPAQUE "trusted.overlay.opaque" /* of a directory: it hides the build's */
 #define LAYER_STAMP_MAX 128
 

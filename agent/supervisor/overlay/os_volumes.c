@@ -43,6 +43,20 @@ static bool is_same_directory(int a, int b)
     return os_fstat(a, &first) == 0 && os_fstat(b, &second) == 0 && first.st_ino == second.st_ino;
 }
 
+/* agent-image gives it to the program's user, whom only it knows. */
+static int make_volume(int root, const char *path, int *volume, struct err *err)
+{
+    mode_t mask = umask(022);
+    struct stat top;
+
+    if (os_fstat(root, &top) == 0)
+        *volume = os_root_make_folder(root, path, top.st_uid, top.st_gid);
+    umask(mask);
+    if (*volume < 0 || !os_layer_write(*volume, LAYER_UNOWNED, "1"))
+        return err_errno(err, ERR_IO, errno, "create the volume %.100s", path);
+    return ERR_NONE;
+}
+
 int os_volumes_fill(const struct overlay_spec *spec, struct err *err)
 {
     int root = os_layer_open(AT_FDCWD, spec->build), rc = ERR_NONE;
@@ -54,9 +68,11 @@ int os_volumes_fill(const struct overlay_spec *spec, struct err *err)
     while (rc == ERR_NONE && text_next_line(&rest, path, sizeof path)) {
         int volume = os_root_open(root, path, O_RDONLY | O_DIRECTORY);
 
-        if (volume < 0) /* agent-image makes it, because it knows the program's user */
+        if (volume < 0 && errno == ENOENT)
+            rc = make_volume(root, path, &volume, err);
+        if (volume < 0)
             continue;
-        if (!is_filled(volume) && !is_same_directory(volume, root) &&
+        if (rc == ERR_NONE && !is_filled(volume) && !is_same_directory(volume, root) &&
             fill_volume(volume, err) != ERR_NONE)
             rc = err_wrap(err, "fill the volume %.100s from its image", path);
         close(volume);

@@ -6,8 +6,9 @@
 #include "agent/supervisor/overlay/spec.h"
 #include "agent/sys/os_folder.h"
 
-/* Fills each volume of @spec that exists and was not filled before. The overlay must be mounted,
- * and no program may use it yet. Blocks. Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */
+/* Fills each volume of @spec that was not filled before, and makes one that the image lacks. The
+ * overlay must be mounted, and no program may use it yet. Blocks.
+ * Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */
 int os_volumes_fill(const struct overlay_spec *spec, struct err *err);
 
 bool os_volumes_is_filled(const struct tree_entry *entry); /* of a layer */
