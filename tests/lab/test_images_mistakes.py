@@ -15,7 +15,8 @@ from debian_images import Layer
 
 S6_OVERLAY_INIT = """#!/bin/sh -e
 [ "$(stat -c %u /run)" = "$(id -u)" ] || exit 100
-mkdir -p /run/s6
+rm -rf /run/s6
+mkdir -p /run/s6/basedir
 exec httpd -f -p 80 -h /app
 """
 
@@ -109,6 +110,7 @@ class Mistakes(ImageTest):
             "six:1", images.dropping("six").changed(preinit, Entrypoint=["/init"])),
             "--user", "1000:1000")
         self.assertEqual(self.get("six"), "six")
+        self.image("set", "six", "--user", "911:911")
 
     def test_a_volume_is_not_on_an_overlay(self) -> None:
         """As the entrypoint of Immich's PostgreSQL demands."""

@@ -10,6 +10,7 @@
 #include "agent/supervisor/overlay/os_package.h"
 #include "agent/supervisor/overlay/os_reset.h"
 #include "agent/supervisor/overlay/os_volumes.h"
+#include "agent/sys/namespaces/os_root.h"
 
 #define ID_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-_"
 #define INPUTS_DIGITS 16        /* the part of a build's id that is the same on every node */
@@ -323,6 +324,20 @@ static int record_base(const struct reconciliation *job, int layer, struct err *
                      "set extended attributes in its data folder");
 }
 
+/* s6-overlay deletes its files in /run at each start, with a setuid program that has no effect
+ * here. So it could not start after a change of its user. */
+static int clear_run_of_s6_overlay(int layer, struct err *err)
+{
+    int found = os_root_open_without_links(layer, "run/s6", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    char run[sizeof "/proc/2147483647/fd/2147483647/run"];
+
+    if (found < 0)
+        return ERR_NONE;
+    close(found);
+    snprintf(run, sizeof run, "/proc/%d/fd/%d/run", (int)getpid(), layer); /* for a child */
+    return os_folder_remove(run, err);
+}
+
 int os_reconcile_layer(const struct reconciliation *job, size_t index, struct err *err)
 {
     char inside[sizeof OVERLAY_SECOND "/"];
@@ -336,6 +351,8 @@ int os_reconcile_layer(const struct reconciliation *job, size_t index, struct er
     if (layer < 0)
         return err_errno(err, ERR_IO, errno, "create $HOME/%s", inside);
     rc = os_reset_layer(job->spec, job->home, layer, err);
+    if (rc == ERR_NONE && overlay_is_of_image(job->spec))
+        rc = clear_run_of_s6_overlay(layer, err);
     if (rc == ERR_NONE && (!os_reconcile_is_done(job, layer) || job->spec->resets))
         rc = rebase_layer(job, layer, err);
     if (rc == ERR_NONE)
