@@ -73,6 +73,25 @@ class WordSizes(ImageTest):
         self.assertEqual((self.find_size("narrow"), self.sh("narrow-worker", "cat /built")),
                          (32, "386 i686"))
 
+    def test_data_without_a_recorded_size_stays_with_its_own(self) -> None:
+        """As an app of Covey 0.7 is. Its folder says that it is from the other kind of system."""
+        bits = 64 if ARCHITECTURE == "i386" else 32
+        self.image("add", "early", self.publish("early:1", 32, 64))
+        self.shell("settings", "early", "set", "imageBits=0")
+        self.add("early", "first")
+        home = self.home("early")
+        other = self.flock.other(home)
+        (home.state / "instances/early.0/.covey-debian").write_text(f"12 {bits}\n")
+        home.kill()
+        home.start()
+        self.await_all_good()
+        said = self.shell("data", "move", "early", other.name, check=False).stderr
+        self.assertIn(f"settings early set imageBits={bits}", said)
+        self.shell("settings", "early", "set", f"imageBits={bits}")
+        self.shell("data", "move", "early", other.name)
+        self.assertEqual((self.home("early"), self.find_size("early"), self.notes("early")),
+                         (other, bits, ["first"]))
+
     def test_an_image_with_only_32_bits_needs_a_32_bit_pi(self) -> None:
         has_one = ARCHITECTURE == "i386"
         self.image("add", "old", self.publish("old:1", 32), succeeds=has_one)

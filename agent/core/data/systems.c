@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "agent/desired/results.h"
+
 #define UPGRADE_KEY "upgrade"
 
 static void format_key(const char *kind, const char *instance, char key[RECORD_KEY_MAX])
@@ -67,9 +69,26 @@ struct debian systems_of_folder(const struct data *data, const struct data_claim
     return said.release != 0 ? said : systems_of_node(data->flock, claim->node);
 }
 
+/* An image without imageBits, as Covey 0.7 has added it, has the word size of each node's system.
+ * The files of a database in it would not open with the other one. */
+static bool changes_word_size(const struct data *data, const struct desired_workload *w,
+                              const struct data_claim *claim, node_id node)
+{
+    bool takes_size_of_system = w->image != NULL && w->image->bits == 0;
+    unsigned before, after;
+
+    if (!takes_size_of_system || claim == NULL || node_id_equal(claim->node, node))
+        return false;
+    before = systems_of_folder(data, claim).bits;
+    after = systems_of_node(data->flock, node).bits;
+    return before != 0 && after != 0 && before != after;
+}
+
 bool systems_match(const struct data *data, const struct desired_workload *w,
                    const struct data_claim *claim, node_id node)
 {
+    if (changes_word_size(data, w, claim, node))
+        return false;
     /* After an upgrade in place, the folder's own node still runs the earlier release's server. */
     if (w->data_format == NULL || claim == NULL || node_id_equal(claim->node, node))
         return true;
@@ -81,6 +100,6 @@ bool systems_can_open(const struct data *data, const struct desired_workload *w,
 {
     if (systems_match(data, w, claim, node))
         return true;
-    return w->data_format->export.command == NULL &&
+    return w->data_format != NULL && w->data_format->export.command == NULL &&
            systems_of_node(data->flock, node).release >= systems_of_folder(data, claim).release;
 }

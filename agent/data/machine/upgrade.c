@@ -24,6 +24,14 @@ int upgrade_check_files(const struct data_job *job, struct err *err)
 
     if (job->undoes || node_can_open(machine->node, job->name, machine->id))
         return ERR_NONE;
+    if (data_owning_workload(machine->node, job->name)->image != NULL)
+        return err_set(
+            err, ERR_CONFLICT,
+            "the data of %s is from images with %u bits, and %s would run those with %u. "
+            "Nothing has changed. To keep its word size on every Pi, first run: agentctl "
+            "settings %s set imageBits=%u",
+            name_workload(job), needed.bits, machine->name, own.bits, name_workload(job),
+            needed.bits);
     debian_describe(own, needed, own_text);
     debian_describe(needed, own, needed_text);
     if (own.release < needed.release)
