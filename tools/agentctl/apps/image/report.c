@@ -53,7 +53,7 @@ void image_report_choice(const struct image_report *report)
     char name[IMAGE_NAME_MAX], size[SIZE_TEXT];
     struct text lines = {0};
 
-    text_put(&lines, "%s is %.19s, a download of %s for each Pi\n",
+    text_put(&lines, "%s is %.19s, a download of up to %s\n",
              image_name_format_tagged(&release->name, name), release->name.digest,
              size_format((uint64_t)member_integer(report->description, "bytes"), size));
     if (release->web_port != 0 && likely != 0 && !image_exposes(config, release->web_port))
