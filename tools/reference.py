@@ -64,6 +64,11 @@ EVIDENT_FORMATS = (
 GROUPS = {"metadata", "spec", "sync", "defaults", "certificates", "resources", "securityContext",
           "capabilities", "seccompProfile", "lifecycle", "logs", "updateStrategy", "networkPolicy",
           "secretRef", "web", "repository"}
+# The ends of paths that only Covey writes, and that no release has offered for other manifests.
+GENERATED_FIELDS = re.compile(
+    r"\.(?:build\.bases|page\.(?:otherPorts|optional)|quoteSecrets|declined\.\w+"
+    r"|mounts\[\]\.(?:noCopy|options|origin|subpath)"
+    r"|container\.(?!name|aliases|hostname|hosts|source|mounts|revision|runsOnce)\w+)$")
 COMMAND_LINE = re.compile(r"^  (?!help )(\S+)", re.M)
 OPTIONAL_OPTION = re.compile(r" \[(?:-|OPTION)[^\[\]]*(?:\[[^\[\]]*\][^\[\]]*)*\](?:\.\.\.)?")
 
@@ -72,7 +77,8 @@ Covey reads these kinds from `cluster.yaml` and from the YAML files in `apps/`.
 `agentctl explain KIND.FIELD` describes a field, and `agentctl validate` checks a repository.
 `[]` marks the entries of a list. A required field of an optional object is required only if the
 object is present. A range is of integers, and a type in italics is a string with one of
-[these formats](#formats)."""
+[these formats](#formats). Some fields that Covey writes itself, such as those for the keys of a
+Compose file in `spec.container`, are only in `explain`."""
 
 CONFIG = """\
 `/etc/covey/agent.yaml` configures one node, and is not part of the Git repository. Every top-level
@@ -108,16 +114,18 @@ Compose specification. A verdict also holds for the keys below that are not list
 and `/` marks a key of the file's top level; the others are a service's. Keys that begin with `x-`
 are passed over, and those that the specification lacks are refused."""
 
-# For each verdict of specification.c: its heading, what it means, and the title of its column.
+# For each verdict of specification.c that has a table: its heading, what it means, and the title
+# of its column.
 VERDICTS = {
     "HONOURED": ("Honoured", "The service gets what the key says, or the push refuses the value.",
                  "In Covey"),
     "PASSED_OVER": ("Passed over", "These cannot change what the app does. The push lists them.",
                     "Why"),
-    "REFUSED": ("Refused", "The push fails unless the value is empty. For most keys it prints the "
-                "setting that [leaves the key out](compose.md#running-without-a-line), and what "
-                "the app then lacks.", "Why"),
 }
+
+REFUSED = """\
+The push fails unless the value is empty, and says why. For most keys it prints the setting that
+[leaves the key out](compose.md#running-without-a-line), and what the app then lacks."""
 
 
 class ComposeKey(NamedTuple):
@@ -180,6 +188,8 @@ def field_rows(fields: list[Field], parent: str, defaults: dict[str, str],
     @listed collects the table's objects by path, so that the fields of equal ones appear once."""
     for field in fields:
         path, schema = parent + field["name"], field["schema"]
+        if GENERATED_FIELDS.search(path):
+            continue
         value = defaults.get(path, "")
         # An integer outside its range stands for "not set".
         if "default" in schema and ("minimum" not in schema or
@@ -313,8 +323,8 @@ def read_compose_keys() -> Iterator[ComposeKey]:
                                  members.get("except", ""), members.get("cost", ""))
 
 
-def compose_rows(keys: list[ComposeKey]) -> Iterator[str]:
-    """One row for all keys with one text. A key that adds nothing to its parent is left out."""
+def names_by_text(keys: list[ComposeKey]) -> dict[str, list[str]]:
+    """A key that adds nothing to its parent is left out."""
     texts = {(key.is_of_service, key.path): key.text for key in keys}
     names: dict[str, list[str]] = {}
     for key in keys:
@@ -325,15 +335,27 @@ def compose_rows(keys: list[ComposeKey]) -> Iterator[str]:
         if key.exceptions:
             name += " (except " + ", ".join(f"`{word}`" for word in key.exceptions.split(",")) + ")"
         names.setdefault(key.text, []).append(name)
-    return (f"| {', '.join(group)} | {text} |" for text, group in names.items())
+    return names
+
+
+def refused_list(keys: list[ComposeKey]) -> str:
+    """Has no reasons, because the push prints them. Keys below one parent share a line."""
+    names = sorted(name for group in names_by_text(keys).values() for name in group)
+    lines: dict[str, list[str]] = {}
+    for name in names:
+        parent, dot, _ = name.split("`")[1].partition(".")
+        lines.setdefault(parent if dot else "", []).append(name)
+    return "\n".join("- " + ", ".join(line) for line in lines.values())
 
 
 def compose_keys() -> list[str]:
-    parts = [COMPOSE_KEYS]
+    parts, keys = [COMPOSE_KEYS], list(read_compose_keys())
     for verdict, (heading, meaning, column) in VERDICTS.items():
-        rows = compose_rows([key for key in read_compose_keys() if key.verdict == verdict])
+        names = names_by_text([key for key in keys if key.verdict == verdict])
+        rows = (f"| {', '.join(group)} | {text} |" for text, group in names.items())
         parts += [f"## {heading}", meaning, "\n".join([table(("Keys", column), []), *rows])]
-    return parts
+    refused = refused_list([key for key in keys if key.verdict == "REFUSED"])
+    return [*parts, "## Refused", REFUSED, refused]
 
 
 def pages(programs: Path) -> dict[Path, str]:
