@@ -59,7 +59,7 @@ EVIDENT_FORMATS = (
     "the name of a system user", "the name of a workload, or Kind", "a whole number from -1000",
     "a Linux capability", "the name or the number of a group", "64 hexadecimal digits",
     "USER or USER:GROUP", "a domain or an option", "the name of an HTTP header", "a k3s component",
-    "base64", "the name of a network interface", "the name of a branch")
+    "base64", "the name of a network interface", "the name of a branch", "a port from 1 to")
 # Objects that only group their fields, and so need no row.
 GROUPS = {"metadata", "spec", "sync", "defaults", "certificates", "resources", "securityContext",
           "capabilities", "seccompProfile", "lifecycle", "logs", "updateStrategy", "networkPolicy",
@@ -70,7 +70,6 @@ GENERATED_FIELDS = re.compile(
     r"|mounts\[\]\.(?:noCopy|options|origin|subpath)"
     r"|container\.(?!name|aliases|hostname|hosts|source|mounts|revision|runsOnce)\w+)$")
 COMMAND_LINE = re.compile(r"^  (?!help )(\S+)", re.M)
-OPTIONAL_OPTION = re.compile(r" \[(?:-|OPTION)[^\[\]]*(?:\[[^\[\]]*\][^\[\]]*)*\](?:\.\.\.)?")
 
 MANIFESTS = """\
 Covey reads these kinds from `cluster.yaml` and from the YAML files in `apps/`.
@@ -87,8 +86,8 @@ key is optional. After a change, run `sudo systemctl restart agentd`.
 [manifests](manifests.md#formats)."""
 
 COMMANDS = """\
-Each command explains its arguments and options, with examples: type `agentctl help COMMAND` on a
-Pi, or `ssh covey@pi1.local help COMMAND` on your PC. These options work with every command:"""
+Each command explains its verbs, arguments and options, with examples: type `agentctl help COMMAND`
+on a Pi, or `ssh covey@pi1.local help COMMAND` on your PC. These options work with every command:"""
 
 CONTROL = """\
 `agentctl` uses this API: HTTP with JSON on the Unix socket `/run/covey/agent.sock`. Root and the
@@ -245,11 +244,10 @@ def agent_yaml(fields: list[Field]) -> list[str]:
     return [CONFIG, table(FIELD_COLUMNS, field_rows(fields, "", defaults, {}))]
 
 
-def command_row(text: str) -> list[str]:
-    """From a command's help: its usage without the optional options, and its summary."""
-    usage, summary, *_ = text.strip().split("\n\n")
-    usage = OPTIONAL_OPTION.sub("", " ".join(usage.split()[2:]))
-    return [f"`{usage}`", summary[0].upper() + summary[1:]]
+def command_row(agentctl: Path, name: str) -> list[str]:
+    """The summary is the second paragraph of the command's help."""
+    summary = run(agentctl, "help", name).strip().split("\n\n")[1]
+    return [f"`{name}`", summary[0].upper() + summary[1:]]
 
 
 def commands(agentctl: Path) -> list[str]:
@@ -258,7 +256,7 @@ def commands(agentctl: Path) -> list[str]:
         sys.exit("the list of commands was not found in the output of agentctl help --all")
     parts = [COMMANDS, block(re.sub(r"examples:\n(?:.+\n)+\n", "", rest))]
     for heading, body in re.findall(r"^(\S.*):\n((?:  .*\n)+)", groups, re.M):
-        rows = (command_row(run(agentctl, "help", name)) for name in COMMAND_LINE.findall(body))
+        rows = (command_row(agentctl, name) for name in COMMAND_LINE.findall(body))
         parts += [f"## {heading}", table(("Command", "What it does"), rows)]
     return parts
 
@@ -339,13 +337,12 @@ def names_by_text(keys: list[ComposeKey]) -> dict[str, list[str]]:
 
 
 def refused_list(keys: list[ComposeKey]) -> str:
-    """Has no reasons, because the push prints them. Keys below one parent share a line."""
-    names = sorted(name for group in names_by_text(keys).values() for name in group)
-    lines: dict[str, list[str]] = {}
-    for name in names:
-        parent, dot, _ = name.split("`")[1].partition(".")
-        lines.setdefault(parent if dot else "", []).append(name)
-    return "\n".join("- " + ", ".join(line) for line in lines.values())
+    """Has no reasons, because the push prints them."""
+    lines: dict[str, list[str]] = {"At the top level": [], "In a service": [], "Below its keys": []}
+    top, service, below = lines.values()
+    for name in sorted(name for group in names_by_text(keys).values() for name in group):
+        (top if name.startswith("`/") else below if "." in name else service).append(name)
+    return "\n".join(f"- {place}: {', '.join(names)}." for place, names in lines.items())
 
 
 def compose_keys() -> list[str]:
