@@ -148,7 +148,9 @@ class Registry:
             edit_layers(layers)
         files = {"type": "layers",
                  "diff_ids": [compute_digest(layer.archive) for layer in image.layers]}
-        config = json.dumps({**platform, "config": image.config, "rootfs": files}).encode()
+        history = [{"created": "2020-01-01T00:00:00Z"}] * len(layers)
+        config = json.dumps({**platform, "config": image.config, "rootfs": files,
+                             "history": history}).encode()
         manifest = self.put_manifest(name, "", manifest_kind, layers=layers,
                                      config=self.put_blob(name, config_kind, config))
         self.put_manifest(name, tag, index_kind, manifests=[{**manifest, "platform": platform}])

@@ -20,10 +20,10 @@ BASE = "FROM scratch AS base\nADD base.tar /\n"
 ODD = """it's "odd": $(id) `id` ${A} \\ <<X ä"""
 
 
-def list_base_files(layer, settings):
+def list_base_files(layer, settings, history=({"created": "2020-01-01T00:00:00Z"},)):
     """What a registry serves for the image base:1."""
     config = json.dumps({
-        "os": "linux", **OWN_PLATFORM, "history": [{"created": "2020-01-01T00:00:00Z"}],
+        "os": "linux", **OWN_PLATFORM, "history": history,
         "rootfs": {"type": "layers", "diff_ids": [compute_digest(layer.archive)]},
         "config": settings}).encode()
     blobs = [{"mediaType": OCI + kind, "digest": compute_digest(data), "size": len(data)}
@@ -223,6 +223,11 @@ ENTRYPOINT new
         self.make(dockerfile)
         self.assertEqual(self.read("tmp/kept"), kept)
         self.assertRegex(self.attempt(f"FROM {host}/none"), "^failed .*none")
+
+    def test_a_base_image_needs_no_history(self):
+        host = self.serve(list_base_files(images.base(), {}, history=None))
+        self.make(f"FROM {host}/base:1\nRUN echo 1 >/one\nRUN echo 2 >/two\n")
+        self.assertEqual((self.read("one"), self.read("two")), ("1\n", "2\n"))
 
     def test_a_mount_leaves_the_image_as_it_was(self):
         dockerfile = BASE + """RUN for d in /app /var/lib/apt /tmp; do mkdir -p $d; >$d/own; done

@@ -301,24 +301,44 @@ static int write_base(const json_t *image, char id[STORE_ID_TEXT], struct err *e
     return rc;
 }
 
+static bool lacks_history(const json_t *image)
+{
+    return json_array_size(json_object_get(image, "history")) == 0;
+}
+
+static bool add_to_history(json_t *history, bool is_empty)
+{
+    return json_array_append_new(history,
+                                 json_pack("{s:s, s:s, s:b}", "created", "2000-01-01T00:00:00Z",
+                                           "created_by", "covey", "empty_layer", is_empty)) == 0;
+}
+
+/* A history is optional, but buildah needs an entry for each layer. The last entry keeps it from
+ * reusing a step of the original. False: there is no memory. */
+static bool extend_history(json_t *image)
+{
+    size_t layers = json_array_size(json_object_get(json_object_get(image, "rootfs"), "diff_ids"));
+    size_t missing = lacks_history(image) ? layers : 0;
+    bool is_done = !lacks_history(image) || json_object_set_new(image, "history", json_array()) == 0;
+
+    for (size_t i = 0; is_done && i < missing; i++)
+        is_done = add_to_history(json_object_get(image, "history"), false);
+    return is_done && add_to_history(json_object_get(image, "history"), true);
+}
+
 /* buildah would run the ONBUILD instructions itself, and Debian 12's drops what a RUN writes to a
- * volume. So it gets the same layers without either, and @id becomes that image. The added history
- * keeps it from reusing a step of the original. */
-static int hide_volumes_and_triggers(struct buildah *b, const json_t *original,
-                                     char id[STORE_ID_TEXT], struct err *err)
+ * volume. So it gets the same layers without either, and @id becomes that image. */
+static int adapt_base(struct buildah *b, const json_t *original, char id[STORE_ID_TEXT],
+                      struct err *err)
 {
     const struct command command =
         make_command(b, (const char *const[]){"pull", "--quiet", ("dir:" BASE_FOLDER), NULL});
     json_t *image = json_deep_copy(original), *stored = NULL;
-    json_t *history = json_object_get(image, "history");
     int rc = ERR_NONE;
 
     (void)json_object_del(json_object_get(image, "config"), "Volumes");
     (void)json_object_del(json_object_get(image, "config"), "OnBuild");
-    if (json_array_size(history) > 0 &&
-        json_array_append_new(history,
-                              json_pack("{s:s, s:s, s:b}", "created", "2000-01-01T00:00:00Z",
-                                        "created_by", "covey", "empty_layer", true)) != 0)
+    if (!extend_history(image))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
         rc = write_base(image, id, err);
@@ -362,8 +382,8 @@ int buildah_find_image(void *b, const char *name, const char *platform, json_t *
         return err_set(err, ERR_IO, "buildah's store lacks the image %.12s", id);
     config = json_object_get(whole, "config");
     if (json_object_size(json_object_get(config, "Volumes")) > 0 ||
-        json_array_size(json_object_get(config, "OnBuild")) > 0)
-        rc = hide_volumes_and_triggers(b, whole, id, err);
+        json_array_size(json_object_get(config, "OnBuild")) > 0 || lacks_history(whole))
+        rc = adapt_base(b, whole, id, err);
     if (rc == ERR_NONE && (*image = json_pack("{s:s, s:O?}", "id", id, "config", config)) == NULL)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     json_decref(whole);
