@@ -1,24 +1,28 @@
 """tests/bench/deploy --dockerfile: one line of an app with a Dockerfile changes. The peer is podman
-build and a restart by hand. Its base has Debian's Python, about as large as a slim image."""
+build and a restart by hand. Its base has Debian's Python, as a slim image does."""
 
 import argparse
+import http.client
+import socket
+import ssl
 import subprocess
-import sys
+import time
 from pathlib import Path
 
-from images import ROOT, Bench, flock, images, time_until
+from images import PUBLISHED, ROOT, Bench, flock, images, make_large_layer, time_until
 from report import SMOKE, Report, median, parse_options, run_main
+from test_image_updates import HOST, WITH_TLS, UpdateTest
 
-ALLOWANCE_S = 3
-PYTHON = Path(sys.executable).resolve()
-DOCKERFILE = f"""FROM scratch
-ADD base.tar /
+POLL_S = 0.02
+GOAL = 1.25  # times the peer
+BASE = f"{HOST}:{WITH_TLS}/base:1"
+DOCKERFILE = f"""FROM {BASE}
 WORKDIR /app
 COPY requirements.txt .
 RUN mkdir /packages && cp requirements.txt /packages
 COPY app.py .
 EXPOSE 80
-CMD ["{PYTHON}", "app.py"]
+CMD ["/usr/bin/python3", "app.py"]
 """
 APP = """import signal, socket, sys
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
@@ -26,28 +30,43 @@ server = socket.create_server(("", 80))
 while True:
     with server.accept()[0] as link:
         link.recv(4096)
-        link.sendall(b"HTTP/1.0 200 OK\\r\\n\\r\\nVERSION")
+        link.sendall(b"HTTP/1.0 200 OK\\r\\nContent-Length: 2\\r\\n\\r\\nVERSION")
 """
 
 
-def make_base() -> bytes:
-    layer = images.Layer().program(str(PYTHON), str(PYTHON))
-    layer.entries.update(images.base().entries)
-    for path in Path("/usr/lib", PYTHON.name).rglob("*"):
-        if path.is_file():
-            layer.add(str(path), path.read_bytes(), mode=0o644)
-    return layer.archive
+class Flock(UpdateTest.make):
+    card_size = "6G"
 
 
-class Deploy(Bench):
+class Deploy(Bench, UpdateTest):
+    make = Flock
+    is_large = False
+    link: http.client.HTTPConnection | None = None
+
+    def connect(self) -> http.client.HTTPConnection:
+        plain = self.flock.socket("client", socket.AF_INET)
+        plain.settimeout(20)
+        plain.connect((self.address, 443))
+        context = ssl.create_default_context(cafile=self.flock.folder / "ca.crt")
+        link = http.client.HTTPConnection("app.local")
+        link.sock = context.wrap_socket(plain, server_hostname="app.local")
+        return link
+
     def serves(self, version: str) -> bool:
+        """A build yields to all other work, so the client must take little of the processor."""
+        time.sleep(POLL_S)
         try:
-            return self.get("app") == version
-        except flock.NoAnswer:
+            if self.link is None or self.link.sock is None:
+                self.link = self.connect()
+            self.link.request("GET", "/")
+            return self.link.getresponse().read().decode() == version
+        except (OSError, http.client.HTTPException):
+            self.link = None
             return False
 
     def serves_by_hand(self, version: str) -> bool:
-        return self.flock.inside("client", "curl", "-s", "--noproxy", "*", "http://127.0.0.1/",
+        return self.flock.inside("pi2", "curl", "-s", "--noproxy", "*",
+                                 f"http://{flock.ADDRESS['client']}:{PUBLISHED}/",
                                  check=False).stdout == version
 
     def deploy_by_hand(self, folder: Path) -> None:
@@ -65,8 +84,12 @@ class Deploy(Bench):
 
     def measure(self, report: Report) -> None:
         self.name = "localhost/app"
+        self.start_podman_host()
+        self.start_tls()
+        base = images.Image([images.base(), images.python()])
+        self.registry.push("base:1", base.changed(make_large_layer()) if self.is_large else base)
+        self.podman("pull", "--tls-verify=false", BASE)
         folder = self.commit("app", {"Dockerfile": DOCKERFILE, "requirements.txt": ""})
-        (folder / "base.tar").write_bytes(make_base())
         self.push("app", {"app.py": APP})
         self.deploy_by_hand(folder)
         ours, theirs = [], []
@@ -81,12 +104,13 @@ class Deploy(Bench):
         finally:
             self.podman("rm", "--force", "--time=0", "--all")
         report.add("one line of an app with a Dockerfile, until it is served, median", median(ours),
-                   "s", goal=median(theirs) + ALLOWANCE_S, peer=median(theirs), samples=ours)
+                   "s", goal=GOAL * median(theirs), peer=median(theirs), samples=ours)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("--dockerfile", action="store_true")
+    parser.add_argument("--large", action="store_true")
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--json")
     parser.add_argument("--build", required=True)
@@ -95,6 +119,7 @@ def main() -> int:
     flock.leases = flock.SLOW_TIMERS if SMOKE else ""
     report = Report("deploy", ROOT)
     Deploy.rounds = 1 if SMOKE else 3 if options.quick else 9
+    Deploy.is_large = options.large
     try:
         Deploy.setUpClass()
         Deploy().measure(report)

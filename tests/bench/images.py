@@ -108,7 +108,7 @@ class Bench(ImageTest):
                     "--ulimit=nofile=1024", "--ulimit=nproc=1024", "--cgroups=disabled",
                     self.name.removeprefix("http://"), *command)
 
-    def measure_start(self, report: Report) -> None:
+    def measure_start(self, report: Report, title: str = "") -> None:
         """Covey's start is a commit, and its answer comes after a probe."""
         whole, ours, theirs = [], [], []
         for _ in range(3 * self.rounds):
@@ -120,11 +120,10 @@ class Bench(ImageTest):
             self.flock.settle()
             theirs.append(time_until(self.answers_podman, lambda: self.run_podman("web")))
             self.podman("rm", "--force", "web")
-        report.add("from the accepted commit to a pulled image's first answer, median",
-                   median(ours),
-                   "s", goal=median(theirs) / 2, peer=median(theirs), samples=ours)
-        report.add("the same from the command, which makes that commit", median(whole), "s",
-                   peer=median(theirs))
+        report.add(f"{title}from the accepted commit to a pulled image's first answer, median",
+                   median(ours), "s", goal=median(theirs) / 2, peer=median(theirs), samples=ours)
+        report.add(f"{title}the same from the command, which makes that commit", median(whole),
+                   "s", peer=median(theirs))
 
     def time_our_network(self, folder: Path) -> float:
         """The holder answers when the network and its name server are there."""
@@ -310,7 +309,7 @@ class LayersBench(Bench):
         before = [self.measure_mib(folder) for folder in folders]
         self.publish(f"{title}:1", base)
         self.measure_first_pull(report, title)
-        self.measure_start(report)
+        self.measure_start(report, f"{title}: ")
         for number in range(4):
             self.publish(f"{title}{number}:1", base)
             self.image("add", f"{title}{number}", self.name)

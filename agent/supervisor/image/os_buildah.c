@@ -319,7 +319,8 @@ static bool extend_history(json_t *image)
 {
     size_t layers = json_array_size(json_object_get(json_object_get(image, "rootfs"), "diff_ids"));
     size_t missing = lacks_history(image) ? layers : 0;
-    bool is_done = !lacks_history(image) || json_object_set_new(image, "history", json_array()) == 0;
+    bool is_done =
+        !lacks_history(image) || json_object_set_new(image, "history", json_array()) == 0;
 
     for (size_t i = 0; is_done && i < missing; i++)
         is_done = add_to_history(json_object_get(image, "history"), false);
