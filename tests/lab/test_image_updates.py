@@ -233,7 +233,11 @@ httpd -p 80 -h /app; until grep -q late /data/notes; do usleep 20000; done; slee
         notes = [path.read_text() for pi in self.flock.pis
                  for path in pi.state.glob("instances/late.0/app/data/notes")]
         self.assertEqual(notes, ["first\nlate\n"])
-        self.follow_advice(self.pi1, said)
+        self.assertIn("restore late.0 ", self.shell("status", "late", check=False).stdout)
+        done = self.shell("rollback", "late", check=False)
+        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertNotIn("covey: ready:", done.stderr)
+        self.follow_advice(self.pi1, done.stdout)
         self.expect("late", "/cgi-bin/notes", "first\n")
 
     def test_a_reset_cures_what_an_old_file_has_caused(self) -> None:
@@ -295,6 +299,12 @@ class Newer(UpdateTest):
         self.assertRegex(said, r"two-db +\S+ +moved +-\n")
         self.assertIn("image update one :1.10", said)
 
+    def test_2_a_service_is_updated_alone(self) -> None:
+        self.registry.push("web:latest", page("later"))
+        self.image("update", "two-db")
+        self.assertEqual([self.sh("two-db", "cat /app/index.html"), self.get("two")],
+                         ["moved", "two"])
+
     def test_2_one_command_takes_them_all(self) -> None:
         said = self.image("update", "--all")
         for app in "one", "two", "built":
@@ -316,6 +326,7 @@ class Newer(UpdateTest):
         self.assertEqual((self.get("one"), self.get("two")), ("moved", "scheduled"))
         eventually(lambda: all(name in self.shell("alerts", check=False).stdout
                                for name in ("ImageUpdated", "ImageNotUpdated")), "no alerts")
+        self.assertNotRegex(self.shell("alerts", check=False).stdout, r"\.\.|To take it.*To take it")
         self.assertIn("only by your command", self.image("schedule", "off"))
         self.assertIn("its last change has failed", self.image("update", "--all", succeeds=False))
 

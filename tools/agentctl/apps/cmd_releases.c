@@ -12,6 +12,7 @@
 #include "tools/agentctl/generate/recipes/manifest.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
+#include "tools/agentctl/lib/wait.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/branch/os_precedence.h"
@@ -128,12 +129,12 @@ static json_t *describe_rollback(const struct release_choice *choice, const char
     const char *subject = member_string(choice->release, "subject");
 
     if (choice->is_for_setting)
-        return json_sprintf("the last push of %s has failed, so this applies to the code that "
-                            "runs: %.10s (%s). To try the other code with it, push that again\n",
+        return json_sprintf("the last release of %s has failed, so this applies to the code that "
+                            "runs: %.10s (%s). To try the other code with it, repeat that change\n",
                             app, to, subject);
     if (choice->withdraws)
         return json_sprintf("this takes back the changes of %s since %.10s (%s), which "
-                            "keeps running; to go further back, roll back again\n",
+                            "stays in place; to go further back, roll back again\n",
                             app, to, subject);
     if (choice->push != NULL && !choice->with_settings && !choice->is_removed)
         return json_sprintf("rolling %s back to the code of %.7s (%s). Its %ssettings and "
@@ -298,7 +299,8 @@ static int check_limited_key(const struct context *context, const json_t *releas
 
 /* @prefix is that of a release's commit, or NULL. With one, @done may be NULL for a dry run. */
 static int roll_back(const struct context *context, const json_t *repository, const char *app,
-                     const char *prefix, bool with_settings, json_t **done, struct err *err)
+                     const char *prefix, bool with_settings, json_t **done, bool *withdraws,
+                     struct err *err)
 {
     json_t *document = fetch_releases(context, app, err);
     const json_t *releases = json_object_get(document, "items");
@@ -323,6 +325,7 @@ static int roll_back(const struct context *context, const json_t *repository, co
     else
         rc = releases_choose(releases, app, &choice, err);
     if (rc == ERR_NONE) {
+        *withdraws = choice.withdraws;
         choice.with_settings |= with_settings;
         choice.is_removed = member_is(json_array_get(releases, 0), "code", "");
         choice.push = releases_find_push(releases, choice.release);
@@ -344,12 +347,36 @@ int apps_roll_back_to(const struct context *context, const char *app, const char
                       json_t **done, struct err *err)
 {
     json_t *repository = NULL;
+    bool withdraws;
     int rc = apps_get_repository(context, false, INSTEAD, &repository, err);
 
     if (rc == ERR_NONE)
-        rc = roll_back(context, repository, app, release, false, done, err);
+        rc = roll_back(context, repository, app, release, false, done, &withdraws, err);
     json_decref(repository);
     return rc;
+}
+
+/* Taking a failed change back restarts nothing, so its health check passes even if the app is down.
+ */
+static int await_rollback(const struct context *context, const char *commit, const char *app,
+                          bool withdraws)
+{
+    struct err err;
+    int status;
+
+    if (withdraws &&
+        failed_data_await_app(context, app, 1000 * wait_timeout_s(context, VERDICT_WAIT_S), &err) !=
+            ERR_NONE) {
+        err_wrap(&err, "the failed change is taken back, but the previous release is not ready");
+        return fail(&err);
+    }
+    status = apps_await_commit(context, commit, app);
+    if (status == err_exit_status(ERR_DEGRADED))
+        fprintf(stderr,
+                VERDICT_PREFIX "older code may not fit data that a migration has changed. To take "
+                               "both back, choose a point: restore %s --list\n",
+                app);
+    return status;
 }
 
 int apps_rollback(const struct context *context, int argc, char **argv)
@@ -357,7 +384,7 @@ int apps_rollback(const struct context *context, int argc, char **argv)
     const struct context patient = branch_extend_timeout(context);
     json_t *repository = NULL, *done = NULL, *earlier = NULL;
     struct err err;
-    bool with_settings = option_given(context, "--settings"), is_reported;
+    bool with_settings = option_given(context, "--settings"), withdraws = false, is_reported;
     int rc, status;
 
     if (argc < 1 || argc > 2 || !name_valid(argv[0]))
@@ -374,20 +401,16 @@ int apps_rollback(const struct context *context, int argc, char **argv)
         rc = removed_app_fetch(&patient, argv[0], &earlier, &err);
     if (rc == ERR_NONE)
         rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, with_settings,
-                       &done, &err);
+                       &done, &withdraws, &err);
     if (rc == ERR_NONE && earlier != NULL)
         fprintf(stderr,
                 VERDICT_PREFIX "%s was removed, and gets back its settings, with any password, "
                                "allowed networks and network policy\n",
                 argv[0]);
     json_decref(earlier);
-    status = rc == ERR_NONE ? apps_await_commit(context, member_string(done, "commit"), argv[0])
-                            : fail(&err);
-    if (rc == ERR_NONE && status == err_exit_status(ERR_DEGRADED))
-        fprintf(stderr,
-                VERDICT_PREFIX "older code may not fit data that a migration has changed. To take "
-                               "both back, choose a point: restore %s --list\n",
-                argv[0]);
+    status = rc == ERR_NONE
+                 ? await_rollback(context, member_string(done, "commit"), argv[0], withdraws)
+                 : fail(&err);
     is_reported =
         status != err_exit_status(ERR_TIMEOUT) && rc != ERR_UNREACHABLE && !ferror(stderr);
     if (is_reported)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/desired/versions.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/app_revisions.h"
@@ -15,6 +16,7 @@
 
 #define ROLLBACK_WAIT_MS 3600000
 #define ROLLBACK_POLL_MS 250
+#define SUSPECT_S 86400 /* after a failed change that was taken back */
 
 static bool has_failed(const json_t *record)
 {
@@ -239,12 +241,41 @@ void failed_data_print(const struct context *context, const json_t *record, cons
     json_decref(named);
 }
 
-static bool is_down_after_failure(const json_t *status, const json_t *workload)
+/* Whether no replica is ready, and one is in @state. */
+static bool is_only(const json_t *workload, const char *state)
 {
-    const json_t *app = app_revisions_find(status, member_string(workload, "app"));
+    return member_integer(workload, "ready") == 0 &&
+           member_find(json_object_get(workload, "instances"), "state", state) != NULL;
+}
 
+static bool has_crashed(const json_t *workload)
+{
+    return is_only(workload, "backoff") || is_only(workload, "failed");
+}
+
+static bool is_failed_app(const json_t *status, const json_t *workload)
+{
+    return has_failed(app_revisions_find(status, member_string(workload, "app")));
+}
+
+/* Without a failed change, a workload that merely starts or moves is no reason for advice. */
+static bool may_be_down_after_failure(const json_t *status, const json_t *workload)
+{
     return member_integer(workload, "ready") < member_integer(workload, "desired") &&
-           has_failed(app);
+           (is_failed_app(status, workload) || has_crashed(workload));
+}
+
+/* A folder keeps its mark when the failed change is taken back. A crash much later has another
+ * cause, and that copy would lose all since then. */
+static bool is_down_after_failure(const json_t *status, const json_t *workload,
+                                  const struct listing_item *folder)
+{
+    bool is_recent = os_clock_wall_ms() / 1000 - folder->copy_before < SUSPECT_S;
+
+    if (folder->state != LISTING_IN_USE || folder->copy_before == 0 ||
+        !may_be_down_after_failure(status, workload))
+        return false;
+    return is_recent || is_failed_app(status, workload);
 }
 
 bool failed_data_print_point(const struct context *context, const char *app, const char *commit)
@@ -269,16 +300,15 @@ void failed_data_print_status(const struct context *context, const json_t *statu
             json_array_append(named, json_object_get(app, "app"));
     }
     for (size_t i = 0; i < json_array_size(workloads) && !is_any_down; i++)
-        is_any_down = is_down_after_failure(status, json_array_get(workloads, i));
+        is_any_down = may_be_down_after_failure(status, json_array_get(workloads, i));
     if (is_any_down)
         (void)client_get_data(context, "/v1/data", &list, NULL);
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
-        bool was_tried = folder->state == LISTING_IN_USE && folder->copy_before != 0;
         const json_t *workload = member_find(workloads, "name", folder->workload);
 
-        if (was_tried && !listing_has_name(named, folder->workload) &&
-            is_down_after_failure(status, workload) &&
+        if (!listing_has_name(named, folder->workload) &&
+            is_down_after_failure(status, workload, folder) &&
             !is_rolling_files_back(context, member_string(workload, "app"))) {
             printf("\nIf %s stays down after its rollback:\n", folder->workload);
             print_folder(stdout, folder, "  ");
@@ -286,4 +316,49 @@ void failed_data_print_status(const struct context *context, const json_t *statu
     }
     listing_free(&list);
     json_decref(named);
+}
+
+struct comeback {
+    const char *app;
+    json_t *status; /* with only its own workloads */
+};
+
+static enum wait_state check_comeback(struct wait *wait, struct err *err)
+{
+    struct comeback *own = wait->subject;
+    json_t *workloads;
+    enum wait_state state = WAIT_DONE;
+
+    json_decref(own->status);
+    own->status = client_get(wait->context, "/v1/status", err);
+    workloads = json_object_get(own->status, "apps");
+    for (size_t i = json_array_size(workloads); i-- > 0;)
+        if (!member_is(json_array_get(workloads, i), "app", own->app))
+            json_array_remove(workloads, i);
+    for (size_t i = 0; i < json_array_size(workloads); i++) {
+        const json_t *workload = json_array_get(workloads, i);
+
+        if (has_crashed(workload)) {
+            err_set(err, ERR_DEGRADED, "%s keeps crashing", member_string(workload, "name"));
+            return WAIT_FAILED;
+        }
+        if (is_only(workload, "starting") || is_only(workload, "running"))
+            state = wait_pending(err, "%s is still starting", member_string(workload, "name"));
+    }
+    return own->status != NULL ? state : WAIT_SILENT;
+}
+
+int failed_data_await_app(const struct context *context, const char *app, int64_t wait_ms,
+                          struct err *err)
+{
+    struct comeback own = {.app = app};
+    struct wait wait = {context, &own, wait_deadline(wait_ms), .interval_ms = ROLLBACK_POLL_MS,
+                        .silence_ms = wait_ms};
+    int rc = wait_until(&wait, check_comeback, err);
+
+    json_object_del(own.status, "revisions");
+    if (rc == ERR_DEGRADED && !context->json)
+        failed_data_print_status(context, own.status);
+    json_decref(own.status);
+    return rc;
 }

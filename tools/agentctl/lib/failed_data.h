@@ -16,4 +16,9 @@ bool failed_data_print_point(const struct context *context, const char *app, con
  * the copy from before for a workload that is down. It asks the agent only after a failure. */
 void failed_data_print_status(const struct context *context, const json_t *status);
 
+/* Waits until no workload of @app is starting. Errors: ERR_DEGRADED (one crashes, and the copy from
+ * before a failed change has been printed), ERR_TIMEOUT, and those of client_request. */
+int failed_data_await_app(const struct context *context, const char *app, int64_t wait_ms,
+                          struct err *err);
+
 #endif

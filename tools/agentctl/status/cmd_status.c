@@ -370,6 +370,7 @@ static void print_app(const struct context *context, const json_t *app, const js
     const json_t *workloads = json_object_get(app, "apps");
 
     printf("%s\n", member_string(app, "headline"));
+    failed_data_print_status(context, app);
     app_table_print(context, workloads);
     print_apps(context, workloads);
     app_revisions_print(context, app);

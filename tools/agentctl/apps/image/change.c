@@ -389,12 +389,16 @@ static int change_image(struct request *r, const char *image)
     return rc == ERR_NONE ? commit_request(r) : fail(&err);
 }
 
-/* The note on a newer image names a service's workload, which stands for its app here. */
-static const char *find_compose_app(const struct request *r)
+/* The name may be an app's, or that of one of its services. */
+static int update_tags(struct request *r)
 {
     const struct desired_workload *w = desired_workload(r->desired, r->app);
 
-    return w != NULL && regenerate_is_compose(r->before, w->app) ? w->app : NULL;
+    if (regenerate_is_compose(r->before, r->app))
+        return image_renew(r->context, r->before, r->desired, r->app, NULL);
+    if (w != NULL && regenerate_is_compose(r->before, w->app))
+        return image_renew(r->context, r->before, r->desired, w->app, w);
+    return change_image(r, NULL);
 }
 
 int image_change(const struct context *context, enum image_verb verb, const char *app,
@@ -415,8 +419,8 @@ int image_change(const struct context *context, enum image_verb verb, const char
                  : err.code;
     if (rc != ERR_NONE)
         status = fail(&err);
-    else if (verb == IMAGE_UPDATE && image == NULL && is_plain && find_compose_app(&r) != NULL)
-        status = image_renew(context, r.before, r.desired, find_compose_app(&r));
+    else if (verb == IMAGE_UPDATE && image == NULL && is_plain)
+        status = update_tags(&r);
     else
         status = change_image(&r, image);
     image_release_free(&r.release);

@@ -22,6 +22,9 @@ static void print_advice(const struct used_images *images, const struct used_ima
 
     if (image->err.code != ERR_NONE)
         printf("%s could not be checked: %s\n", name, image->err.text);
+    if (image->is_base && image->name.digest[0] == '\0' && !image->has_moved)
+        printf("It is not known which base %s has. For the newest: %s\n", name,
+               json_string_value(update));
     if (image->has_moved)
         printf("For the newer image of %s: %s\n", name, json_string_value(update));
     if (image->newer_tag[0] != '\0' && version != NULL)
@@ -41,7 +44,8 @@ static void print_table(const struct context *context, const struct used_images 
     char name[IMAGE_NAME_MAX];
 
     for (const struct used_image *image = images->first; image != NULL; image = image->next) {
-        const char *unmoved = image->digest[0] != '\0' ? "same" : "unknown";
+        bool is_compared = image->digest[0] != '\0' && image->name.digest[0] != '\0';
+        const char *unmoved = is_compared ? "same" : "unknown";
         const char *no_version = image->err.code == ERR_NONE ? "-" : "unknown";
 
         table_cell(table, TABLE_PLAIN, "%s", image->workload->name);

@@ -23,9 +23,10 @@ enum image_verb { IMAGE_ADD, IMAGE_UPDATE, IMAGE_SET };
 int image_change(const struct context *context, enum image_verb verb, const char *app,
                  const char *image, char *const *arguments);
 
-/* renew.c: image update for an app with a Compose file, on top of @before. */
+/* renew.c: image update for an app with a Compose file, on top of @before. With a @service, only
+ * its tag is followed. */
 int image_renew(const struct context *context, json_t *before, const struct desired *desired,
-                const char *app);
+                const char *app, const struct desired_workload *service);
 
 int image_reset(const struct context *context, const char *name);        /* reset.c */
 int image_schedule(const struct context *context, const char *schedule); /* schedule.c; or NULL */

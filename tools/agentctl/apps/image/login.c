@@ -130,7 +130,8 @@ int image_log_in(const struct context *context, const char *registry)
         return fail(&err);
     status = commit_secret(context, &secret, document);
     if (status == 0)
-        printf("Every app now pulls from %s with this login. To try it: image show IMAGE\n",
+        printf("Every app now uses this login for images that begin with %s/. It has not been "
+               "tried: image show IMAGE\n",
                secret.registry);
     free(document);
     return status;

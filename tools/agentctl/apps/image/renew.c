@@ -1,4 +1,4 @@
-/* agentctl image update for an app with a Compose file: all its images follow their tags. */
+/* agentctl image update for an app with a Compose file: its images follow their tags. */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +12,7 @@
 struct renewal {
     const struct context *context;
     const char *app;
+    const char *only; /* as import.renews_only */
     json_t *files;
 };
 
@@ -19,7 +20,7 @@ struct renewal {
 static int edit_files(void *editor, json_t *base, struct err *err)
 {
     const struct renewal *r = editor;
-    struct import import = {.name = r->app, .renews_images = true};
+    struct import import = {.name = r->app, .renews_images = true, .renews_only = r->only};
     char path[DESIRED_PATH_MAX];
 
     settings_path(r->app, path);
@@ -42,9 +43,9 @@ static void print_built(const struct desired *desired, const char *app)
 }
 
 int image_renew(const struct context *context, json_t *before, const struct desired *desired,
-                const char *app)
+                const char *app, const struct desired_workload *service)
 {
-    struct renewal r = {context, app, json_object()};
+    struct renewal r = {context, app, service != NULL ? service->spec->image : NULL, json_object()};
     char subject[2 * NODE_NAME_MAX];
     struct file_change change = {.before = before,
                                  .files = r.files,
@@ -56,10 +57,16 @@ int image_renew(const struct context *context, json_t *before, const struct desi
     struct err err;
     int status;
 
+    if (service != NULL && r.only == NULL) {
+        json_decref(r.files);
+        return fail_with(ERR_CONFLICT,
+                         "%s is built. For a newer base image, run: rebuild %s --no-cache",
+                         service->name, service->name);
+    }
     snprintf(subject, sizeof subject, "Deploy %s: newer images", app);
     status =
         edit_files(&r, before, &err) == ERR_NONE ? change_deploy(context, &change) : fail(&err);
-    if (status == 0)
+    if (status == 0 && service == NULL)
         print_built(desired, app);
     json_decref(r.files);
     return status;

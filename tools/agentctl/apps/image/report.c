@@ -149,5 +149,8 @@ void image_report_failure(const struct image_report *report)
                                "To give it up: destroy %s\n",
                 app, app, app);
     else
-        fprintf(stderr, VERDICT_PREFIX "to take this back, and keep what runs: rollback %s\n", app);
+        fprintf(stderr,
+                VERDICT_PREFIX
+                "to take this change back, which leaves the files as they are: rollback %s\n",
+                app);
 }

@@ -89,7 +89,7 @@ static int take_image(const struct context *context, const struct used_image *im
 {
     const struct desired_workload *w = image->workload;
     int status = image->is_base ? apps_rebuild(context, w->name, true)
-                                : image_change(context, IMAGE_UPDATE, w->name, NULL, NULL);
+                                : image_change(context, IMAGE_UPDATE, w->app, NULL, NULL);
 
     if (status == err_exit_status(ERR_TIMEOUT))
         return err_set(err, ERR_TIMEOUT, "its update has no result yet");

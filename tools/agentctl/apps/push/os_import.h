@@ -33,7 +33,8 @@ struct import {
     bool has_made_env;  /* a command has written the .env, so the owner knows of no such file */
     bool is_rollback;   /* only the manifest is wanted, and only if it is Covey's */
     bool renews_images; /* it takes what the tags of a Compose file stand for now */
-    bool is_stored;     /* protect repeats the push of the cluster's files, which opens no port */
+    const char *renews_only; /* with that: an image whose tag alone is followed, or NULL */
+    bool is_stored; /* protect repeats the push of the cluster's files, which opens no port */
     bool asks_no_registry; /* an image without a pin is an error */
 };
 

@@ -81,6 +81,16 @@ static void print_if_newer(const struct pins *pins, const char *key, const json_
         fprintf(stderr, VERDICT_PREFIX "%s has a newer image: %.19s\n", key, digest + 1);
 }
 
+static bool is_renewed(const struct import *import, const struct image_name *name)
+{
+    struct image_name only;
+
+    if (!import->renews_images || import->renews_only == NULL)
+        return import->renews_images;
+    return image_name_parse(import->renews_only, &only, NULL) == ERR_NONE &&
+           image_name_has_same_tag(&only, name);
+}
+
 int pins_describe(struct pins *pins, const struct image_name *name, const json_t **description,
                   struct err *err)
 {
@@ -88,7 +98,7 @@ int pins_describe(struct pins *pins, const struct image_name *name, const json_t
     json_t *pin = json_incref(json_object_get(pins->used, image_name_format(name, key)));
     int rc = ERR_NONE;
 
-    if (pin == NULL && !pins->import->renews_images)
+    if (pin == NULL && !is_renewed(pins->import, name))
         pin = json_incref(json_object_get(pins->before, key));
     if (pin == NULL) {
         rc = pins_ask(pins, name, description, err);
