@@ -219,6 +219,8 @@ class SignIn(PageTest):
         self.assertEqual(device.act("add-alerts", url="http://127.0.0.1:9/topic")[0], "ok")
         self.assertEqual(offered(), ["add-offsite", "no-offsite"])
         disk.mkdir()
+        run("mount", "-t", "tmpfs", "tmpfs", disk)
+        self.addCleanup(run, "umount", "--lazy", disk)
         state, said = device.act("add-offsite", destination=str(disk), key="")
         self.assertEqual(state, "ok", said)
         self.assertIn("restic", said)

@@ -74,6 +74,13 @@ static bool leave_healthy(const struct status *status, size_t i, struct finding 
     return true;
 }
 
+/* Its row has the same advice as the trouble, and an alert is to say that once. */
+static bool check_image_note(const struct status *status, size_t i, struct finding *out)
+{
+    shorten_format(out->summary, sizeof out->summary, "%s", out->statement);
+    return leave_healthy(status, i, out);
+}
+
 static bool count_as_failed(const struct status *status, size_t i, struct finding *out)
 {
     (void)status;
@@ -338,17 +345,17 @@ static const struct condition conditions[] = {
      CONDITION_TROUBLE, leave_healthy, .trouble = "system/restart", .delay_s = 1800,
      .is_note = true},
     {"NewerImage", "node", {"To take it, run {}.", {"agentctl image update --all"}},
-     CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_NEWER_IMAGE, .delay_s = 1800,
+     CONDITION_TROUBLE, check_image_note, .trouble = TROUBLE_NEWER_IMAGE, .delay_s = 1800,
      .is_note = true},
     /* An owner may keep PostgreSQL 16 for years, and all is good meanwhile. */
     {"NewerVersion", "node",
      {"Read that version's notes on upgrading. To see how to take it, run {}.", {"agentctl image check"}},
-     CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_NEWER_VERSION, .delay_s = 1800},
+     CONDITION_TROUBLE, check_image_note, .trouble = TROUBLE_NEWER_VERSION, .delay_s = 1800},
     {"ImageUpdated", "node", {"If it does not work as before, run {}.", {"agentctl rollback {name}"}},
-     CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_IMAGE_UPDATED, .delay_s = 0,
+     CONDITION_TROUBLE, check_image_note, .trouble = TROUBLE_IMAGE_UPDATED, .delay_s = 0,
      .is_note = true},
     {"ImageNotUpdated", "node", {"To see its last changes, run {}.", {"agentctl releases {name}"}},
-     CONDITION_TROUBLE, leave_healthy, .trouble = TROUBLE_IMAGE_NOT_UPDATED, .delay_s = 0,
+     CONDITION_TROUBLE, check_image_note, .trouble = TROUBLE_IMAGE_NOT_UPDATED, .delay_s = 0,
      .is_note = true},
     {"K3sBackupOverdue", "node",
      {"Run {}, then {} to see why.", {"agentctl data", "agentctl data backup NAME"}},

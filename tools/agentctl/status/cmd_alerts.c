@@ -60,6 +60,7 @@ static void print_alerts(const struct context *context, const json_t *document)
     {
         const json_t *labels = json_object_get(alert, "labels");
         const json_t *texts = json_object_get(alert, "annotations");
+        const char *summary = member_string(texts, "summary");
         const char *severity = json_is_false(json_object_get(alert, "fires"))
                                    ? "pending"
                                    : member_string(labels, "severity");
@@ -70,7 +71,7 @@ static void print_alerts(const struct context *context, const json_t *document)
                                                       : TABLE_PLAIN,
                    "%s", severity);
         table_cell(table, TABLE_PLAIN, "%s", member_string(labels, "alertname"));
-        table_cell(table, TABLE_PLAIN, "%s. %s", member_string(texts, "summary"),
+        table_cell(table, TABLE_PLAIN, "%s%s %s", summary, text_ends_with(summary, ".") ? "" : ".",
                    login_choose_next(alert, member_string(texts, "next")));
     }
     table_print(table);
