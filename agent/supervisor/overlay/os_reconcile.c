@@ -324,6 +324,17 @@ static int record_base(const struct reconciliation *job, int layer, struct err *
                      "set extended attributes in its data folder");
 }
 
+static bool has_volume_in_run(const struct overlay_spec *spec)
+{
+    char path[PATH_MAX];
+
+    for (const char *rest = spec->volumes; text_next_line(&rest, path, sizeof path);)
+        if (strcmp(path, "/run") == 0 || text_starts_with(path, "/run/") ||
+            text_starts_with(path, "/var/run"))
+            return true;
+    return false;
+}
+
 /* s6-overlay deletes its files in /run at each start, with a setuid program that has no effect
  * here. So it could not start after a change of its user. */
 static int clear_run_of_s6_overlay(int layer, struct err *err)
@@ -351,7 +362,7 @@ int os_reconcile_layer(const struct reconciliation *job, size_t index, struct er
     if (layer < 0)
         return err_errno(err, ERR_IO, errno, "create $HOME/%s", inside);
     rc = os_reset_layer(job->spec, job->home, layer, err);
-    if (rc == ERR_NONE && overlay_is_of_image(job->spec))
+    if (rc == ERR_NONE && overlay_is_of_image(job->spec) && !has_volume_in_run(job->spec))
         rc = clear_run_of_s6_overlay(layer, err);
     if (rc == ERR_NONE && (!os_reconcile_is_done(job, layer) || job->spec->resets))
         rc = rebase_layer(job, layer, err);
