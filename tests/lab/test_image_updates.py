@@ -170,6 +170,8 @@ class Failures(UpdateTest):
         self.assertLessEqual({"first", *added}, set(self.notes("cloud")))
         aside = [path.read_text() for path in self.home("cloud").state.rglob("app/data/format")]
         self.assertIn("2\n", aside)
+        later, _, earlier = self.shell("restore", "cloud", "--list").stdout.partition("a restore")
+        self.assertEqual(["before an update" in text for text in (earlier, later)], [True, False])
 
     def add_until_refused(self, app: str, action) -> tuple[list[str], str]:
         """As add_during, but a request may fail."""

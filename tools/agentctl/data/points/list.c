@@ -15,6 +15,14 @@
 #define PLACES_TEXT 128
 #define UPDATE_MAX_S 1800 /* a later copy is a scheduled one, after the release has failed */
 
+static bool has_restore_between(const struct timeline *timeline, int64_t from, int64_t to)
+{
+    for (const struct point *p = timeline->points; p < timeline->points + timeline->count; p++)
+        if (p->reason == POINT_RESTORE && from <= p->time && p->time <= to)
+            return true;
+    return false;
+}
+
 /* Whether @point is a copy that a release has caused: it is newer than that release, and yet has
  * the data of an earlier one. */
 static bool precedes_update(const struct timeline *timeline, const struct point *point)
@@ -24,8 +32,10 @@ static bool precedes_update(const struct timeline *timeline, const struct point 
 
     for (size_t i = 0; then != NULL && &timeline->releases.items[i] != then; i++) {
         const struct answer_release *later = &timeline->releases.items[i];
+        int64_t committed = answer_read_time(later->json); /* the copy may precede its start */
 
-        if (later->time <= point->time && point->time <= later->time + UPDATE_MAX_S)
+        if (committed <= point->time && point->time <= later->time + UPDATE_MAX_S &&
+            !has_restore_between(timeline, committed, point->time))
             return true;
     }
     return false;
