@@ -229,6 +229,12 @@ ENTRYPOINT new
         self.make(f"FROM {host}/base:1\nRUN echo 1 >/one\nRUN echo 2 >/two\n")
         self.assertEqual((self.read("one"), self.read("two")), ("1\n", "2\n"))
 
+    def test_a_step_that_cannot_be_stored_names_its_cause(self):
+        wrong = [{"created": "2020-01-01T00:00:00Z", "empty_layer": True}]
+        host = self.serve(list_base_files(images.base(), {}, history=wrong))
+        self.assertRegex(self.attempt(f"FROM {host}/base:1\nRUN echo >/one\nRUN echo >/two\n"),
+                         "^failed [^{]*history lists 0 non-empty layers")
+
     def test_a_mount_leaves_the_image_as_it_was(self):
         dockerfile = BASE + """RUN for d in /app /var/lib/apt /tmp; do mkdir -p $d; >$d/own; done
 FROM base

@@ -145,8 +145,13 @@ class Rollbacks(UpdateTest):
         self.assertEqual(self.get("pinned"), "two")
         self.assertRegex(self.image("check"), r"pinned +FROM \S+ +same")
         self.rollback("pinned")
+        self.assertRegex(self.image("check"), r"pinned +FROM \S+ +moved")
+        self.registry.push("moving:1", converting(1, "exit 1"))
+        broken = self.shell("rebuild", "pinned", "--no-cache", check=False)
+        self.assertNotEqual(broken.returncode, 0)
+        self.rollback("pinned")
         forget_builds()
-        self.shell("rebuild", "pinned")
+        self.push("pinned", {"Dockerfile": dockerfile + "RUN true\n"})
         self.assertEqual(self.get("pinned"), "one")
 
     def test_an_image_in_the_settings(self) -> None:

@@ -32,6 +32,7 @@
 #define STEP_BEGIN "STEP "
 #define STEP_END "--> " /* buildah prints this and the id of each step's image */
 #define STEP_FAILURE "Error: building at STEP \""
+#define COMMIT_FAILURE "Error: committing container for step "
 #define ORIGIN_MAX 1024     /* bytes of an instruction in the log */
 #define UNUSED_STEPS_MAX 16 /* removing them takes time, so it waits for this many */
 #define QUIET_COMMAND_MS (600 * 1000)
@@ -45,7 +46,7 @@ struct progress {
     const char *origins;     /* of the steps that have not begun */
     char origin[ORIGIN_MAX]; /* of the present one */
     unsigned begun;
-    struct text failure; /* all from STEP_FAILURE on */
+    struct text failure; /* all from STEP_FAILURE or COMMIT_FAILURE on */
     char id[STORE_ID_TEXT];
 };
 
@@ -93,7 +94,8 @@ static void take_line(struct buildah *b, const char *line, struct progress *p)
 
     if (end != NULL)
         text_put(&b->used, "%s", end);
-    if (p->failure.size > 0 || text_starts_with(line, STEP_FAILURE)) {
+    if (p->failure.size > 0 || text_starts_with(line, STEP_FAILURE) ||
+        text_starts_with(line, COMMIT_FAILURE)) {
         text_put(&p->failure, "%s", line);
     } else if (is_id_line(line)) {
         memcpy(p->id, line, sizeof p->id - 1);
