@@ -80,7 +80,7 @@ agent/supervisor/shim/: proto/base/|agent/sys/|agent/supervisor/(overlay|shim)/
 agent/daemon/web/: proto/base/|agent/desired/(hardware/storage|policy/(policy|precautions)|results)\.h|agent/data/listing\.h|agent/(core|daemon/web|sys)/|agent/http/server\.h
 agent/k3s/(adopt|client|manifest|reconcile|rules)/: proto/base/|agent/(k3s|sys)/|agent/desired/(rank|roots|parse/sources)\.h
 workloads/: proto/base/|workloads/|agent/sys/|agent/http/server\.h
-tools/: proto/(base|wire|join|keys)/|agent/desired/([^c]|c[^o]|config/config_written\.h)|agent/data/listing\.h|agent/data/restore/|agent/supervisor/logs/line_json\.h|agent/supervisor/overlay/spec\.h|agent/supervisor/image/(interface\.h|dockerfile/)|agent/sys/namespaces/|agent/k3s/k3s\.h|agent/(sys|data|data/copy|deploy/git/releases|k3s/(storage|install))/os_|agent/(cluster|deploy|network|supervisor)/[a-z]+/os_|tools/'
+tools/: proto/(base|wire|join|keys)/|agent/desired/([^c]|c[^o]|config/config_written\.h)|agent/data/listing\.h|agent/data/restore/|agent/supervisor/logs/line_json\.h|agent/supervisor/overlay/spec\.h|agent/supervisor/image/(interface\.h|dockerfile/)|agent/sys/namespaces/|agent/k3s/k3s\.h|agent/(sys|data|data/copy|deploy/git/(objects|releases)|k3s/(storage|install))/os_|agent/(cluster|deploy|network|supervisor)/[a-z]+/os_|tools/'
 
 # "HEADER: FILES THAT MAY INCLUDE IT".
 export LIBRARIES='

@@ -22,6 +22,11 @@
 #define QUOTE_MAX 240     /* bytes of stderr in an error's text */
 #define FIRST_SIGNAL 128  /* added to a signal's number in a status, as shells do */
 
+static bool is_input_complete(const struct child *child)
+{
+    return child->written == child->spec->input_size;
+}
+
 static void feed_input(struct child *child)
 {
     const char *input = child->spec->input;
@@ -30,8 +35,18 @@ static void feed_input(struct child *child)
 
     if (n > 0)
         child->written += (size_t)n;
-    if (child->written == child->spec->input_size || (n < 0 && errno != EAGAIN && errno != EINTR))
-        child_close_fd(&child->in); /* all is written, or the program reads no more */
+    if (is_input_complete(child) && child->question == NULL)
+        child_close_fd(&child->in);
+    else if (n < 0 && errno != EAGAIN && errno != EINTR)
+        child_close_fd(&child->in); /* the program reads no more */
+}
+
+static bool is_answered(const struct child *child)
+{
+    const struct child_question *question = child->question;
+
+    return question != NULL && is_input_complete(child) &&
+           question->is_answered(question->context, child->output, child->size);
 }
 
 static int grow_output(struct child *child, struct err *err)
@@ -116,12 +131,13 @@ static bool has_ended(const struct child *child)
            info.si_pid == child->pid;
 }
 
-/* Moves bytes until the child has ended and its pipes are drained, or the time is up. A descendant
- * that keeps the pipes open does not hold up the end. */
+/* Moves bytes until the child has answered its question, or has ended and its pipes are drained, or
+ * the time is up. A descendant that keeps the pipes open does not hold up the end. */
 static int pump(struct child *child, int64_t deadline, struct err *err)
 {
-    for (;;) {
-        struct pollfd fds[4] = {{.fd = child->in, .events = POLLOUT},
+    while (!is_answered(child)) {
+        bool awaits_answer = child->question != NULL && is_input_complete(child);
+        struct pollfd fds[4] = {{.fd = awaits_answer ? -1 : child->in, .events = POLLOUT},
                                 {.fd = child->out, .events = POLLIN},
                                 {.fd = child->errors, .events = POLLIN},
                                 {.fd = child->pidfd, .events = POLLIN}};
@@ -159,6 +175,7 @@ static int pump(struct child *child, int64_t deadline, struct err *err)
         if (ended && fds[1].revents == 0 && fds[2].revents == 0)
             return ERR_NONE;
     }
+    return ERR_NONE;
 }
 
 /* False: the child still runs after @timeout_ms. */
@@ -209,6 +226,22 @@ static void unblock_sigpipe(const sigset_t *before, bool was_pending)
     (void)pthread_sigmask(SIG_SETMASK, before, NULL);
 }
 
+/* Kills what is left of the child, and returns its status as struct child_result has it. */
+static int finish(struct child *child)
+{
+    int status = 0;
+
+    /* The child is not reaped yet, so its process group is still its own. */
+    (void)kill(-child->pid, SIGKILL);
+    child_reap(child, &status);
+    child->pid = 0;
+    child_close_fd(&child->pidfd);
+    child_close_fd(&child->in);
+    child_close_fd(&child->out);
+    child_close_fd(&child->errors);
+    return WIFSIGNALED(status) ? FIRST_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
 int child_run(const struct child_spec *spec, struct child_result *result, struct err *err)
 {
     int64_t deadline = os_clock_now().ms + spec->timeout_ms;
@@ -217,7 +250,6 @@ int child_run(const struct child_spec *spec, struct child_result *result, struct
         .spec = spec, .pidfd = -1, .in = -1, .out = -1, .errors = -1, .result = &found};
     sigset_t before;
     bool was_pending = block_sigpipe(&before);
-    int status = 0;
     int rc = grow_output(&child, err);
 
     if (rc == ERR_NONE)
@@ -227,13 +259,7 @@ int child_run(const struct child_spec *spec, struct child_result *result, struct
     rc = pump(&child, deadline, err);
     if (rc != ERR_NONE)
         stop(&child);
-    /* The child is not reaped yet, so its process group is still its own. */
-    (void)kill(-child.pid, SIGKILL);
-    child_reap(&child, &status);
-    child_close_fd(&child.pidfd);
-    child_close_fd(&child.in);
-    child_close_fd(&child.out);
-    child_close_fd(&child.errors);
+    found.status = finish(&child);
 err_before_start:
     unblock_sigpipe(&before, was_pending);
     if (rc != ERR_NONE) {
@@ -243,7 +269,6 @@ err_before_start:
     child.output[child.size] = '\0';
     found.output = child.output;
     found.output_size = child.size;
-    found.status = WIFSIGNALED(status) ? FIRST_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
     *result = found;
     return ERR_NONE;
 }
@@ -277,6 +302,76 @@ int child_failed(const struct child_result *result, int code, struct err *err, c
                        quote);
     return err_set(err, code, "%s: exit code %d: %s", what, result->status,
                    used > 0 ? quote : "no output");
+}
+
+struct child_dialogue {
+    struct child child;
+    struct child_spec spec;
+    const char *name[2];
+    struct child_result result; /* collects stderr */
+};
+
+int child_dialogue_begin(const struct child_spec *spec, struct child_dialogue **dialogue,
+                         struct err *err)
+{
+    struct child_dialogue *made = calloc(1, sizeof *made);
+    int rc;
+
+    if (made == NULL)
+        return err_set(err, ERR_NOMEM, "cannot run %s: out of memory", spec->argv[0]);
+    made->child = (struct child){.spec = spec, .result = &made->result};
+    rc = child_start(&made->child, err);
+    if (rc != ERR_NONE) {
+        free(made);
+        return rc;
+    }
+    made->name[0] = spec->argv[0];
+    made->spec = (struct child_spec){
+        .argv = made->name, .timeout_ms = spec->timeout_ms, .cancel = spec->cancel};
+    made->child.spec = &made->spec;
+    *dialogue = made;
+    return ERR_NONE;
+}
+
+int child_dialogue_ask(struct child_dialogue *dialogue, const struct child_question *question,
+                       struct child_result *result, struct err *err)
+{
+    struct child *child = &dialogue->child;
+    sigset_t before;
+    bool was_pending = block_sigpipe(&before);
+    int rc;
+
+    dialogue->spec.input = question->input;
+    dialogue->spec.input_size = question->input_size;
+    dialogue->spec.output_max = question->output_max;
+    child->question = question;
+    child->output = NULL;
+    child->written = child->size = child->capacity = 0;
+    rc = grow_output(child, err);
+    if (rc == ERR_NONE)
+        rc = pump(child, os_clock_now().ms + dialogue->spec.timeout_ms, err);
+    unblock_sigpipe(&before, was_pending);
+    if (rc == ERR_NONE && !is_answered(child)) {
+        dialogue->result.status = finish(child);
+        if (dialogue->result.status == 0)
+            rc = err_set(err, ERR_IO, "%s has ended without an answer", dialogue->name[0]);
+    }
+    if (rc != ERR_NONE) {
+        free(child->output);
+        return rc;
+    }
+    child->output[child->size] = '\0';
+    *result = dialogue->result;
+    result->output = child->output;
+    result->output_size = child->size;
+    return ERR_NONE;
+}
+
+void child_dialogue_end(struct child_dialogue *dialogue)
+{
+    if (dialogue != NULL && dialogue->child.pid > 0)
+        (void)finish(&dialogue->child);
+    free(dialogue);
 }
 
 /* Files in memory stand in for pipes: the child cannot block on them while nobody reads. */

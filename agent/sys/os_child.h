@@ -55,6 +55,30 @@ void child_result_free(struct child_result *result);
 /* Sets @err to "<what>: exit code 128: <first lines of stderr>" and returns @code. */
 int child_failed(const struct child_result *result, int code, struct err *err, const char *what);
 
+/* A program that answers one question after another, which saves a start for each. */
+struct child_dialogue;
+
+struct child_question {
+    const void *input;
+    size_t input_size;
+    size_t output_max;
+    /* Whether the @size bytes that the program has printed so far are the whole answer. */
+    bool (*is_answered)(void *context, const char *output, size_t size);
+    void *context;
+};
+
+/* Starts the program of @spec, without its input and .keep. Its .timeout_ms counts for each answer.
+ * Only argv[0] must outlive this call. Errors: as child_run. */
+int child_dialogue_begin(const struct child_spec *spec, struct child_dialogue **dialogue,
+                         struct err *err);
+
+/* Fills @result as child_run does. Its status is 0 if the program has answered. With another one,
+ * or after an error, the dialogue can only be ended. */
+int child_dialogue_ask(struct child_dialogue *dialogue, const struct child_question *question,
+                       struct child_result *result, struct err *err);
+
+void child_dialogue_end(struct child_dialogue *dialogue); /* kills the program; NULL is allowed */
+
 /* Runs a system tool such as nft or systemctl, of which only success matters. Unlike child_run's
  * program, it inherits the caller's PATH, environment, process group and open descriptors, and
  * processes that it starts may outlive it. It reads @input on stdin and is killed after

@@ -19,6 +19,7 @@ struct child {
     size_t size, capacity;
     size_t errors_size;
     struct child_result *result;
+    const struct child_question *question; /* of a dialogue, whose stdin stays open; or NULL */
 };
 
 /* Starts the program of child->spec: pid and descriptors are set. Errors: as child_run. */

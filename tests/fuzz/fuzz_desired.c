@@ -89,7 +89,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     memcpy(text, data, size);
     count = split(text, size, files);
-    (void)sources_scan_all(&sources, files, count, NULL);
+    for (size_t i = 0; i < count; i++)
+        (void)sources_scan(&sources, &files[i], NULL);
     sources_free(&sources);
     if (desired_parse("", files, count, &desired, NULL, &err) != 0) {
         check_message(err.text);

@@ -216,6 +216,11 @@ int git_tidy(const struct git_repo *repo, struct err *err)
     struct git_call call = {.args = {"-c", "gc.autoDetach=false", "-c",
                                      "gc.autoPackLimit=" PACKS_MAX, "gc", "--auto", "--quiet"},
                             .timeout_ms = TIDY_TIMEOUT_MS};
+    /* With its filters, a search for an app's commits need not open the trees of all others. */
+    struct git_call graph = {
+        .args = {"commit-graph", "write", "--reachable", "--split", "--changed-paths"},
+        .timeout_ms = TIDY_TIMEOUT_MS};
+    int rc = git_do(repo, &call, ERR_IO, err, "clean up the repository");
 
-    return git_do(repo, &call, ERR_IO, err, "clean up the repository");
+    return rc == ERR_NONE ? git_do(repo, &graph, ERR_IO, err, "index the history") : rc;
 }

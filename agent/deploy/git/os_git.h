@@ -152,12 +152,18 @@ int git_write_commit(const struct git_repo *repo, const char *text, size_t size,
 
 struct git_tree; /* owns the files of a commit */
 
-/* Reads all files of @commit. Refused with ERR_INVALID: symbolic links, submodules, paths with
- * control characters or "..". Refused with ERR_LIMIT: more than DESIRED_FILES_MAX files, a file of
- * more than DESIRED_FILE_MAX bytes, DESIRED_TREE_MAX together, paths of DESIRED_PATH_MAX. Sizes are
- * judged before any content is read. ERR_NOTFOUND if the commit is missing. */
+/* Reads the files of @commit, without entering its source folders. Refused with ERR_INVALID:
+ * symbolic links, submodules, paths with control characters or "..". Refused with ERR_LIMIT: more
+ * than DESIRED_FILES_MAX files, a file of more than DESIRED_FILE_MAX bytes, DESIRED_TREE_MAX
+ * together, paths of DESIRED_PATH_MAX. A file's size is judged before its content is read.
+ * ERR_NOTFOUND if the commit is missing. */
 int git_read_tree(const struct git_repo *repo, const char *commit, struct git_tree **tree,
                   struct err *err);
+
+/* ERR_INVALID if @commit has a submodule below apps/ that @before ("" for nothing) lacks. In a
+ * source folder, a build would find it empty. */
+int git_refuse_submodules(const struct git_repo *repo, const char *before, const char *commit,
+                          struct err *err);
 
 /* Tells @each file of @commit, also those that git_read_tree leaves out: its path, and Git's id of
  * what is in it. */
@@ -167,6 +173,7 @@ int git_list_blobs(const struct git_repo *repo, const char *commit,
 
 /* Sorted by path (bytewise); borrowed from @tree. */
 const struct desired_file *git_tree_files(const struct git_tree *tree, size_t *count);
+bool git_tree_builds(const struct git_tree *tree, const char *folder); /* as sources_is_built */
 void git_tree_free(struct git_tree *tree); /* NULL is allowed */
 
 /* A bundle (Git's format, version 2) that brings a repository which has @have to @want; @have "" or
@@ -192,7 +199,8 @@ int git_advance(const struct git_repo *repo, const char *old, const char *new, s
  * young that somebody may be at work. */
 void git_unlock(const struct git_repo *repo);
 
-/* Packs and drops what is old and unused, if there is enough of it (git gc --auto). */
+/* Packs and drops what is old and unused, if there is enough of it (git gc --auto), and adds the
+ * new commits to Git's index of the history. */
 int git_tidy(const struct git_repo *repo, struct err *err);
 
 #endif

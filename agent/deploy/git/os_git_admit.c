@@ -151,6 +151,8 @@ int git_admit(const struct git_repo *repo, const char *before, const char *commi
         rc = desired_admit(old, desired, true, network, warnings, report, err);
     }
     if (rc == ERR_NONE)
+        rc = git_refuse_submodules(repo, before, commit, err);
+    if (rc == ERR_NONE)
         rc = versions_check_ages(outdated, err);
     if (rc == ERR_NONE)
         rc = versions_check_members(old, desired, outdated, report, err);

@@ -14,7 +14,6 @@
 #include "agent/desired/settings/settings.h"
 
 #define DIFFERENCES_MAX ((size_t)256 << 10) /* bytes that list the differences of one folder */
-#define EMPTY_TREE "4b825dc642cb6eb9a060e54bf8d69288fbee4904" /* every repository knows it */
 #define MODE_TEXT 7
 #define MODE_ABSENT "000000"
 #define MODE_FOLDER "040000"
@@ -347,7 +346,8 @@ static int merge_top_entry(struct merging *m, const struct difference *entry, st
     if (!holds_parts || !is_folder(entry))
         return merge_part(m, entry, err);
     for (unsigned side = 0; side < MERGE_SIDES; side++)
-        trees[side] = strcmp(entry->modes[side], MODE_ABSENT) == 0 ? EMPTY_TREE : entry->ids[side];
+        trees[side] =
+            strcmp(entry->modes[side], MODE_ABSENT) == 0 ? GIT_EMPTY_TREE : entry->ids[side];
     return compare_trees(m, is_apps ? APPS : "src/", trees, merge_part, err);
 }
 

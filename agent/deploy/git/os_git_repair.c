@@ -22,6 +22,17 @@ static void remove_if_blank(const struct git_repo *repo, const char *name)
         (void)unlink(path);
 }
 
+/* Git reads its index of the history without a checksum, and git_tidy writes it anew. */
+static void remove_commit_graph(const struct git_repo *repo)
+{
+    char path[REPO_PATH_MAX];
+
+    snprintf(path, sizeof path, "%s/objects/info/commit-graph", repo->path);
+    (void)unlink(path);
+    snprintf(path, sizeof path, "%s/objects/info/commit-graphs", repo->path);
+    (void)os_folder_remove(path, NULL);
+}
+
 static bool passes_fsck(const struct git_repo *repo, const char *commit)
 {
     struct git_call call = {
@@ -58,6 +69,7 @@ int git_repair(const struct git_repo *repo, const struct git_hooks *hooks, const
     remove_if_blank(repo, "config");
     remove_if_blank(repo, "packed-refs");
     remove_if_blank(repo, branch);
+    remove_commit_graph(repo);
     rc = git_init_bare(repo, hooks, err);
     if (rc == ERR_NOSPACE || rc == ERR_TIMEOUT || rc == ERR_NOMEM)
         return rc;

@@ -51,8 +51,9 @@ static int make_environment(const struct git_repo *repo, bool bytes, struct envi
     return ERR_NONE;
 }
 
-int git_run(const struct git_repo *repo, const struct git_call *call, struct child_result *result,
-            struct err *err)
+/* Runs git to its end, or begins the @dialogue if that is not NULL. */
+static int start(const struct git_repo *repo, const struct git_call *call,
+                 struct child_result *result, struct child_dialogue **dialogue, struct err *err)
 {
     const char *argv[GIT_ARGS_MAX + 3] = {"git"};
     struct environment env;
@@ -88,9 +89,31 @@ int git_run(const struct git_repo *repo, const struct git_call *call, struct chi
     rc = make_environment(repo, call->bytes, &env, err);
     if (rc != ERR_NONE)
         return rc;
-    rc = child_run(&spec, result, err);
+    rc = dialogue != NULL ? child_dialogue_begin(&spec, dialogue, err)
+                          : child_run(&spec, result, err);
     if (rc == ERR_NOTFOUND)
         return err_set(err, ERR_IO, "git is not installed; install the package git");
+    return rc;
+}
+
+int git_run(const struct git_repo *repo, const struct git_call *call, struct child_result *result,
+            struct err *err)
+{
+    return start(repo, call, result, NULL, err);
+}
+
+int git_ask(const struct git_repo *repo, const struct git_call *call,
+            struct child_dialogue **dialogue, const struct child_question *question,
+            struct child_result *result, struct err *err, const char *what)
+{
+    int rc = *dialogue == NULL ? start(repo, call, NULL, dialogue, err) : ERR_NONE;
+
+    if (rc == ERR_NONE)
+        rc = child_dialogue_ask(*dialogue, question, result, err);
+    if (rc != ERR_NONE || result->status == 0)
+        return rc;
+    rc = git_failed(result, ERR_IO, err, what);
+    child_result_free(result);
     return rc;
 }
 

@@ -9,6 +9,7 @@
 #define GIT_SMALL_OUTPUT 4096 /* bytes that a command which answers in a line may print */
 #define GIT_FETCHED_REF "refs/covey/remote" /* the commit that a remote had at the last fetch */
 #define GIT_ZERO_ID "0000000000000000000000000000000000000000"
+#define GIT_EMPTY_TREE "4b825dc642cb6eb9a060e54bf8d69288fbee4904" /* every repository has it */
 
 struct git_call {
     const char *args[GIT_ARGS_MAX]; /* behind "git --git-dir=PATH"; NULL-terminated */
@@ -28,6 +29,12 @@ struct git_call {
 /* Runs git to its end; its exit code is the caller's to judge. Never ERR_NOTFOUND. */
 int git_run(const struct git_repo *repo, const struct git_call *call, struct child_result *result,
             struct err *err);
+
+/* As git_read, for a git that answers one question after another. It is started with @call while
+ * *@dialogue is NULL. The caller ends that, also after an error. */
+int git_ask(const struct git_repo *repo, const struct git_call *call,
+            struct child_dialogue **dialogue, const struct child_question *question,
+            struct child_result *result, struct err *err, const char *what);
 
 /* The error of a run whose exit code is not what it should be; ERR_NOSPACE where git says so. */
 int git_failed(const struct child_result *result, int code, struct err *err, const char *what);

@@ -97,14 +97,6 @@ bool sources_is_built(const struct sources *sources, const char *path)
     return false;
 }
 
-static bool is_within_unclaimed(const struct sources *sources, const char *path)
-{
-    const char *inside = files_skip_app(path);
-
-    return inside != NULL && inside[0] != '/' && is_within(inside, SOURCES_DEFAULT) &&
-           !sources_contain(sources, path);
-}
-
 bool sources_is_unclaimed(const struct sources *sources, const char *folder)
 {
     return text_equals(files_skip_app(folder), SOURCES_DEFAULT) &&
@@ -226,33 +218,6 @@ int sources_scan(struct sources *sources, const struct desired_file *file, struc
     for (; rc == ERR_NONE && document != NULL; document = document->next)
         rc = scan_document(sources, file->path, document->root, err);
     arena_free(&trees);
-    return rc;
-}
-
-size_t sources_depth(const char *path)
-{
-    size_t depth = 0;
-
-    for (; *path != '\0'; path++)
-        depth += *path == '/';
-    return depth;
-}
-
-int sources_scan_all(struct sources *sources, const struct desired_file *files, size_t count,
-                     struct err *err)
-{
-    int rc = ERR_NONE;
-
-    for (size_t depth = 0, left = count; rc == ERR_NONE && left > 0; depth++)
-        for (size_t i = 0; rc == ERR_NONE && i < count; i++) {
-            if (sources_depth(files[i].path) != depth)
-                continue;
-            sources->needs_history = is_within_unclaimed(sources, files[i].path);
-            if (sources->needs_history)
-                return ERR_NONE;
-            rc = sources_scan(sources, &files[i], err);
-            left--;
-        }
     return rc;
 }
 

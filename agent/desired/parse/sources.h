@@ -33,7 +33,6 @@ struct sources { /* starts as {0} */
     /* The first manifest that could not be parsed. It explains any later error about a file, which
      * may belong to a source folder of that manifest. */
     struct err unreadable;
-    bool needs_history; /* sources_scan_all has met a file in an unclaimed folder */
 };
 
 /* Whether the file @path may be a manifest that names a source folder. */
@@ -42,11 +41,6 @@ bool sources_may_name(const struct sources *sources, const char *path);
 /* Adds the folders that the manifests in @file name. Pass the files of a commit in the order of
  * their depth. What is invalid is left for desired_parse. Errors: ERR_LIMIT, ERR_NOMEM. */
 int sources_scan(struct sources *sources, const struct desired_file *file, struct err *err);
-
-/* The same for all files of a commit, in any order. It stops when it sets .needs_history. */
-int sources_scan_all(struct sources *sources, const struct desired_file *files, size_t count,
-                     struct err *err);
-size_t sources_depth(const char *path);
 
 /* Whether @path is a source folder or lies in one. */
 bool sources_contain(const struct sources *sources, const char *path);

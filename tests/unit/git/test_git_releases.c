@@ -68,9 +68,61 @@ static void a_rollback_that_does_more_is_refused(void **state)
     FAILS(roll_back(*state, "rm -r apps/shop; at 1; app shop v2; at 2"), ERR_INVALID, "no code");
 }
 
+/* The subjects of shop's releases, with a star behind the one that the head has. */
+static void expect_releases(const struct bench *bench, const char *script, const char *expected)
+{
+    static struct git_releases releases;
+    const struct git_release *in_head;
+    char subjects[256] = "";
+
+    on(bench, "-B main base", script);
+    for (int is_indexed = 0; is_indexed <= 1; is_indexed++) {
+        releases = (struct git_releases){0};
+        subjects[0] = '\0';
+        OK(git_list_releases(&repo, "shop", &releases, &err));
+        OK(git_find_release(&repo, &releases, releases.head, &in_head, &err));
+        for (size_t i = 0; i + 1 < releases.count; i++)
+            text_join(subjects, sizeof subjects, " ", "%s%s", releases.items[i].subject,
+                      &releases.items[i] == in_head ? "*" : "");
+        assert_string_equal(subjects, expected);
+        OK(git_tidy(&repo, &err));
+    }
+}
+
+#define SAY "say() { git add -A; git commit -q --allow-empty -m $1 -m \"${2-}\"; }\n"
+
+static void a_release_changes_or_retries_the_app(void **state)
+{
+    expect_releases(*state, SAY "app shop v2; say a; app blog v2; say b", "a*");
+    expect_releases(*state, SAY "app shop v2; say a; say b 'Retry: shop'; say c 'Retry: shop2'",
+                    "b* a");
+    expect_releases(*state,
+                    SAY "app shop v2; say a; git checkout -qB side; app shop v3; say b;"
+                        " git checkout -q main; git merge -q --no-ff -s ours side -m c",
+                    "b a*");
+    expect_releases(*state,
+                    SAY "git checkout -qB side; app shop v2; say a; git checkout -q main;"
+                        " git merge -q --no-ff --no-commit side; app shop v3; say b; say c",
+                    "b* a");
+}
+
+static void a_damaged_index_of_the_history_is_dropped(void **state)
+{
+    on(*state, "-B main base", "");
+    OK(git_tidy(&repo, &err));
+    on(*state, "main",
+       "for f in .git/objects/info/commit-graphs/*.graph; do"
+       " dd if=/dev/zero of=$f bs=1 seek=1120 count=40 conv=notrunc; done; ! git fsck");
+    OK(git_repair(&repo, NULL, "", &err));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_release_changes_or_retries_the_app, set_up_base,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_damaged_index_of_the_history_is_dropped, set_up_base,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(only_that_app_goes_back, set_up_base, tear_down),
         cmocka_unit_test_setup_teardown(a_rollback_to_a_setting_names_the_push_of_its_code,
                                         set_up_base, tear_down),

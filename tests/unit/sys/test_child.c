@@ -255,6 +255,40 @@ static void call_inherits_environment_and_quotes_failure(void **state)
                      ERR_TIMEOUT);
 }
 
+static bool has_size(void *wanted, const char *output, size_t size)
+{
+    (void)output;
+    return size == *(const size_t *)wanted;
+}
+
+static void a_dialogue_goes_on_until_its_program_ends(void **state)
+{
+    static const char *const argv[] = {
+        "sh", "-c", "head -c 300000; head -c 300000; echo enough >&2; exit 3", NULL};
+    static char input[300000]; /* more than the pipes hold */
+    const struct child_spec spec = shell(argv);
+    size_t size = sizeof input;
+    const struct child_question question = {input, size, size, has_size, &size};
+    struct child_dialogue *dialogue = NULL;
+    struct child_result result;
+    struct err err = {0};
+
+    (void)state;
+    assert_int_equal(child_dialogue_begin(&spec, &dialogue, &err), ERR_NONE);
+    for (int letter = 'a'; letter <= 'b'; letter++) {
+        memset(input, letter, size);
+        assert_int_equal(child_dialogue_ask(dialogue, &question, &result, &err), ERR_NONE);
+        assert_int_equal(result.status, 0);
+        assert_memory_equal(result.output, input, size);
+        child_result_free(&result);
+    }
+    assert_int_equal(child_dialogue_ask(dialogue, &question, &result, &err), ERR_NONE);
+    assert_int_equal(result.status, 3);
+    assert_string_equal(result.errors, "enough\n");
+    child_result_free(&result);
+    child_dialogue_end(dialogue);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +302,7 @@ int main(void)
         cmocka_unit_test(death_by_signal_is_told),
         cmocka_unit_test(what_cannot_start_says_why),
         cmocka_unit_test(user_is_changed_for_good),
+        cmocka_unit_test(a_dialogue_goes_on_until_its_program_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

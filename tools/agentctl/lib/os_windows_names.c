@@ -10,7 +10,6 @@
 #include "agent/deploy/git/os_git_run.h"
 #include "proto/base/unicode.h"
 
-#define EMPTY_TREE "4b825dc642cb6eb9a060e54bf8d69288fbee4904"
 #define LISTING_MAX ((size_t)32 << 20)
 #define WARNINGS_MAX 5
 #define LENGTH_MAX 220 /* Windows' 260 characters, less those of a usual clone's folder */
@@ -77,7 +76,7 @@ static json_t *find_twins(const struct git_repo *repo, const char *commit)
 void windows_names_warn(const struct git_repo *repo, const char *old, const char *commit)
 {
     const struct git_call call = {.args = {"diff-tree", "-r", "-z", "--name-only",
-                                           "--diff-filter=A", old[0] != '\0' ? old : EMPTY_TREE,
+                                           "--diff-filter=A", old[0] != '\0' ? old : GIT_EMPTY_TREE,
                                            commit},
                                   .output_max = LISTING_MAX};
     struct child_result added;

@@ -14,6 +14,8 @@ static int validate(const struct git_repo *repo, const char *head, const char *c
         rc = versions_check_ages(outdated, err);
     if (rc == ERR_NONE)
         rc = git_parse_commit(repo, commit, &next, err);
+    if (rc == ERR_NONE)
+        rc = git_refuse_submodules(repo, head, commit, err);
     if (rc == ERR_NONE && outdated->count > 0) {
         before = git_load_desired(repo, head);
         rc = versions_check_members(before, next, outdated, NULL, err);

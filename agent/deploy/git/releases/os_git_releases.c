@@ -68,129 +68,152 @@ static int read_for_folders(const struct git_repo *repo, const struct git_releas
 
 /* ---- the list ---- */
 
-/* Appends the ids of the newest commits that changed the app, and of those that retried it. A merge
- * that sets one version aside retries the other. */
-static int list_ids(const struct git_repo *repo, const struct git_releases *releases,
-                    struct text *ids, struct err *err)
+/* Lists the ids of the newest commits that changed the app. A person's merge can have a version
+ * that neither of its parents has, so @of_merges lists those instead. */
+static int list_changes(const struct git_repo *repo, const struct git_releases *releases,
+                        bool of_merges, struct child_result *ids, struct err *err)
 {
-    char limit[OPTION_TEXT], retry[OPTION_TEXT], aside[OPTION_TEXT];
+    char limit[OPTION_TEXT];
     struct git_call changes = {.args = {"--literal-pathspecs", "rev-list", limit, "--full-history",
                                         "--no-merges", releases->head, "--"},
                                .output_max = OUTPUT_MAX};
-    const struct git_call retries = {
-        .args = {"rev-list", limit, retry, aside, releases->head, "--"}, .output_max = OUTPUT_MAX};
-    /* A person's merge can have a version that neither of its parents has. */
     struct git_call merges = {
         .args = {"--literal-pathspecs", "rev-list", limit, "--merges", releases->head, "--"},
         .output_max = OUTPUT_MAX};
-    struct child_result found[3] = {0};
-    int rc;
 
     snprintf(limit, sizeof limit, "--max-count=%d", GIT_RELEASES_MAX);
-    snprintf(retry, sizeof retry, "--grep=^Retry: %s$", releases->app);
-    snprintf(aside, sizeof aside, "--grep=^" GIT_SET_ASIDE_TRAILER ": %s ", releases->app);
-    rc = read_for_folders(repo, releases, &changes, &found[0], err);
-    if (rc == ERR_NONE)
-        rc = read_for_folders(repo, releases, &merges, &found[1], err);
-    if (rc == ERR_NONE)
-        rc = git_read(repo, &retries, &found[2], err, WHAT);
-    for (size_t i = 0; i < sizeof found / sizeof found[0]; i++) {
-        if (rc == ERR_NONE)
-            text_put(ids, "%s", found[i].output);
-        child_result_free(&found[i]);
-    }
-    return ids->failed ? err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM)) : rc;
+    return read_for_folders(repo, releases, of_merges ? &merges : &changes, ids, err);
 }
 
-static bool is_listed(const void *context, const char *record)
-{
-    const struct text *ids = context;
+/* A commit in the log. Tabs surround each trailer in the third line. */
+static const char log_format[] =
+    "--format=%H%n%P%n%x09%(trailers:key=Retry,key=" GIT_SET_ASIDE_TRAILER
+    ",unfold,separator=%x09)%x09%n%ct%n%s%n%(trailers:key=" GIT_DROPS_TRAILER
+    ",valueonly,unfold,separator=%x20)%n%(trailers:key=Source-Commit,valueonly)";
 
-    for (size_t at = 0; at + COMMIT_TEXT <= ids->size; at += COMMIT_TEXT)
-        if (strncmp(ids->data + at, record, COMMIT_TEXT - 1) == 0)
+struct search {
+    struct child_result changes, merges; /* as list_changes has filled them */
+    char retry[OPTION_TEXT], aside[OPTION_TEXT];
+};
+
+static bool has_id(const struct child_result *ids, const char *record)
+{
+    for (size_t at = 0; at + COMMIT_TEXT <= ids->output_size; at += COMMIT_TEXT)
+        if (strncmp(ids->output + at, record, COMMIT_TEXT - 1) == 0)
             return true;
     return false;
 }
 
-/* Only a walk of the whole history orders the @ids whatever the Pis' clocks have said. */
-static int describe_all(const struct git_repo *repo, const struct text *ids,
-                        struct git_releases *releases, struct err *err)
+static const char *skip_line(const char *text)
 {
-    const struct git_call call = {
-        .args = {"log", "-z", "--date-order", "--no-show-signature", "--encoding=UTF-8",
-                 ("--format=%H%n%P%n%ct%n%s%n%(trailers:key=" GIT_DROPS_TRAILER
-                  ",valueonly,unfold,separator=%x20)%n%(trailers:key=Source-Commit,valueonly)"),
-                 releases->head, "--"},
-        .keep = is_listed,
-        .context = ids,
-        .output_max = OUTPUT_MAX};
-    struct child_result log;
-    int rc = git_read(repo, &call, &log, err, WHAT);
-
-    if (rc != ERR_NONE)
-        return rc;
-    for (size_t at = 0; at < log.output_size && releases->count < GIT_RELEASES_MAX;
-         at += strlen(log.output + at) + 1) {
-        struct git_release *release = &releases->items[releases->count++];
-        const char *line = git_take_line(log.output + at, release->commit, COMMIT_TEXT);
-        char time[24], parents[2 * COMMIT_TEXT];
-
-        line = git_take_line(line, parents, sizeof parents);
-        release->is_merge = strchr(parents, ' ') != NULL;
-        line = git_take_line(line, time, sizeof time);
-        release->time = strtoll(time, NULL, 10);
-        line = git_take_line(line, release->subject, sizeof release->subject);
-        (void)utf8_repair(release->subject);
-        line = git_take_line(line, release->drops, COMMIT_TEXT);
-        (void)git_take_line(line, release->source, COMMIT_TEXT);
-        if (git_check_commit(release->source, NULL) == ERR_NONE)
-            releases->is_pushed = true;
-        else
-            release->source[0] = '\0';
-    }
-    child_result_free(&log);
-    return ERR_NONE;
+    text += strcspn(text, "\n");
+    return text + (*text == '\n');
 }
 
-int git_identify_objects(const struct git_repo *repo, const struct text *names, uint64_t *hashes,
-                         size_t count, struct err *err)
+static bool line_has(const char *line, const char *part)
 {
-    const struct git_call call = {.args = {"cat-file", "--batch-check=%(objectname)", "--buffer"},
-                                  .input = names->data,
-                                  .input_size = names->size,
+    return memmem(line, strcspn(line, "\n"), part, strlen(part)) != NULL;
+}
+
+static bool is_merge(const char *record)
+{
+    return line_has(skip_line(record), " ");
+}
+
+/* A merge that sets one version aside retries the other. */
+static bool is_release(const struct search *search, const char *record)
+{
+    const char *trailers = skip_line(skip_line(record));
+
+    return has_id(&search->changes, record) || has_id(&search->merges, record) ||
+           line_has(trailers, search->retry) ||
+           (is_merge(record) && line_has(trailers, search->aside));
+}
+
+static bool may_be_release(const void *search, const char *record)
+{
+    return is_merge(record) || is_release(search, record);
+}
+
+static void add_release(struct git_releases *releases, const char *record)
+{
+    struct git_release *release = &releases->items[releases->count++];
+    const char *line = git_take_line(record, release->commit, COMMIT_TEXT);
+    char time[24];
+
+    release->is_merge = is_merge(record);
+    line = git_take_line(skip_line(skip_line(line)), time, sizeof time);
+    release->time = strtoll(time, NULL, 10);
+    line = git_take_line(line, release->subject, sizeof release->subject);
+    (void)utf8_repair(release->subject);
+    line = git_take_line(line, release->drops, COMMIT_TEXT);
+    (void)git_take_line(line, release->source, COMMIT_TEXT);
+    if (git_check_commit(release->source, NULL) == ERR_NONE)
+        releases->is_pushed = true;
+    else
+        release->source[0] = '\0';
+}
+
+/* Only a walk of the whole history orders the releases whatever the Pis' clocks have said. It also
+ * tells whether there is any merge. */
+static int read_history(const struct git_repo *repo, struct git_releases *releases, bool *has_merge,
+                        struct err *err)
+{
+    struct search search = {0};
+    const struct git_call call = {.args = {"log", "-z", "--date-order", "--no-show-signature",
+                                           "--encoding=UTF-8", log_format, releases->head, "--"},
+                                  .keep = may_be_release,
+                                  .context = &search,
                                   .output_max = OUTPUT_MAX};
-    struct child_result ids;
-    const char *line;
-    int rc;
+    struct child_result log = {0};
+    int rc = list_changes(repo, releases, false, &search.changes, err);
 
-    if (names->failed)
-        return err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM));
-    rc = git_read(repo, &call, &ids, err, WHAT);
-    if (rc != ERR_NONE)
-        return rc;
-    line = ids.output;
-    for (size_t i = 0; i < count; i++) {
-        char id[COMMIT_TEXT + 1]; /* or the beginning of "NAME missing" */
+    snprintf(search.retry, sizeof search.retry, "\tRetry: %s\t", releases->app);
+    snprintf(search.aside, sizeof search.aside, "\t" GIT_SET_ASIDE_TRAILER ": %s ", releases->app);
+    if (rc == ERR_NONE)
+        rc = git_read(repo, &call, &log, err, WHAT);
+    for (size_t at = 0; rc == ERR_NONE && at < log.output_size; at += strlen(log.output + at) + 1) {
+        const char *record = log.output + at;
 
-        line = git_take_line(line, id, sizeof id);
-        hashes[i] = git_check_commit(id, NULL) == ERR_NONE ? hash64_string(id) : 0;
+        if (is_merge(record) && !*has_merge) {
+            *has_merge = true;
+            rc = list_changes(repo, releases, true, &search.merges, err);
+        }
+        if (rc == ERR_NONE && releases->count < GIT_RELEASES_MAX && is_release(&search, record)) {
+            releases->is_first_in_head |= releases->count == 0 && !*has_merge;
+            add_release(releases, record);
+        }
     }
-    child_result_free(&ids);
-    return ERR_NONE;
+    child_result_free(&log);
+    child_result_free(&search.changes);
+    child_result_free(&search.merges);
+    return rc;
+}
+
+int git_identify_objects(const struct git_repo *repo, struct git_objects *objects, uint64_t *hashes,
+                         struct err *err)
+{
+    struct git_reader reader = {.repo = repo, .what = WHAT};
+    int rc = git_reader_identify(&reader, objects, err);
+
+    git_reader_close(&reader);
+    for (size_t i = 0; rc == ERR_NONE && i < objects->count; i++)
+        hashes[i] = objects->items[i].type != GIT_MISSING ? hash64_string(objects->items[i].id) : 0;
+    git_objects_free(objects);
+    return rc;
 }
 
 static int hash_code(const struct git_repo *repo, struct git_releases *releases, struct err *err)
 {
     uint64_t hashes[GIT_RELEASES_MAX * GIT_APP_FOLDERS_MAX] = {0};
-    struct text names = {0};
+    struct git_objects names = {0};
     int rc;
 
     for (size_t i = 0; i < releases->count; i++)
         for (size_t k = 0; k < releases->folder_count; k++)
-            text_put(&names, "%s:%s%s\n", releases->items[i].commit, releases->folders[k],
-                     k == 0 && releases->is_pushed ? "/src" : "");
-    rc = git_identify_objects(repo, &names, hashes, releases->count * releases->folder_count, err);
-    text_free(&names);
+            git_objects_add(&names, "%s:%s%s", releases->items[i].commit, releases->folders[k],
+                            k == 0 && releases->is_pushed ? "/src" : "");
+    rc = git_identify_objects(repo, &names, hashes, err);
     for (size_t i = 0; i < releases->count; i++) {
         const uint64_t *folders = hashes + i * releases->folder_count;
         bool app_exists = folders[0] != 0;
@@ -219,7 +242,7 @@ static int mark_set_aside(const struct git_repo *repo, struct git_releases *rele
 int git_list_releases(const struct git_repo *repo, const char *app, struct git_releases *releases,
                       struct err *err)
 {
-    struct text ids = {0};
+    bool has_merge = false;
     int rc;
 
     if (!name_valid(app))
@@ -229,15 +252,12 @@ int git_list_releases(const struct git_repo *repo, const char *app, struct git_r
     if (rc == ERR_NONE)
         rc = find_folders(repo, releases, err);
     if (rc == ERR_NONE)
-        rc = list_ids(repo, releases, &ids, err);
-    if (rc == ERR_NONE && ids.size == 0)
+        rc = read_history(repo, releases, &has_merge, err);
+    if (rc == ERR_NONE && releases->count == 0)
         rc = err_set(err, ERR_NOTFOUND, "there is no app %s. See agentctl apps", app);
     if (rc == ERR_NONE)
-        rc = describe_all(repo, &ids, releases, err);
-    text_free(&ids);
-    if (rc == ERR_NONE)
         rc = hash_code(repo, releases, err);
-    return rc == ERR_NONE ? mark_set_aside(repo, releases, err) : rc;
+    return rc == ERR_NONE && has_merge ? mark_set_aside(repo, releases, err) : rc;
 }
 
 static const struct git_release *find_listed(const struct git_releases *releases, const char *id)
@@ -260,6 +280,8 @@ int git_find_release(const struct git_repo *repo, const struct git_releases *rel
     int rc;
 
     *release = find_listed(releases, commit);
+    if (releases->is_first_in_head && strcmp(commit, releases->head) == 0)
+        *release = &releases->items[0];
     if (*release != NULL)
         return ERR_NONE;
     snprintf(retry, sizeof retry, "--grep=^Retry: %s$", releases->app);

@@ -3,8 +3,8 @@
 #ifndef COVEY_GIT_RELEASES_OS_GIT_RELEASES_H
 #define COVEY_GIT_RELEASES_OS_GIT_RELEASES_H
 
+#include "agent/deploy/git/objects/os_git_reader.h"
 #include "agent/deploy/git/os_git.h"
-#include "proto/base/text.h"
 
 #define GIT_RELEASES_MAX 100 /* the newest that are listed */
 #define GIT_APP_FOLDERS_MAX 16
@@ -29,6 +29,7 @@ struct git_releases {
     bool has_objects; /* a workload or a Route in .head; a removed app may have settings there */
     bool
         is_pushed; /* from its own repository: its code is apps/APP/src, and the rest is settings */
+    bool is_first_in_head; /* no merge has followed the newest release, so .head has that one */
     size_t count;
     struct git_release items[GIT_RELEASES_MAX]; /* the newest first */
 };
@@ -42,10 +43,10 @@ int git_list_releases(const struct git_repo *repo, const char *app, struct git_r
 int git_find_release(const struct git_repo *repo, const struct git_releases *releases,
                      const char *commit, const struct git_release **release, struct err *err);
 
-/* For each of the @count lines "COMMIT:PATH" of @names, sets one of @hashes to the hash64_string of
- * that object's id, or to 0 if there is none. */
-int git_identify_objects(const struct git_repo *repo, const struct text *names, uint64_t *hashes,
-                         size_t count, struct err *err);
+/* For each of the @objects, sets one of @hashes to the hash64_string of its id, or to 0 if it is
+ * missing. Frees @objects. */
+int git_identify_objects(const struct git_repo *repo, struct git_objects *objects, uint64_t *hashes,
+                         struct err *err);
 
 struct git_rollback {
     const struct git_release *to; /* one of the listed releases */

@@ -24,7 +24,7 @@ struct history {
 
 /* Fills in the commits, and appends the names of their two objects to @names. */
 static int list_changes(const struct git_repo *repo, const char *head, const char *app,
-                        struct history *history, struct text *names, struct err *err)
+                        struct history *history, struct git_objects *names, struct err *err)
 {
     char folder[DESIRED_PATH_MAX], path[DESIRED_PATH_MAX], limit[32];
     const struct git_call call = {
@@ -49,7 +49,8 @@ static int list_changes(const struct git_repo *repo, const char *head, const cha
         line = git_take_line(line, change->commit, COMMIT_TEXT);
         line = git_take_line(line, trailer, sizeof trailer);
         change->is_ancestor = trailer[0] != '\0';
-        text_put(names, "%s:%s/src\n%s:%s\n", change->commit, folder, change->commit, path);
+        git_objects_add(names, "%s:%s/src", change->commit, folder);
+        git_objects_add(names, "%s:%s", change->commit, path);
     }
     child_result_free(&commits);
     return ERR_NONE;
@@ -59,12 +60,11 @@ static int read_history(const struct git_repo *repo, const char *head, const cha
                         struct history *history, struct err *err)
 {
     uint64_t objects[2 * GIT_RELEASES_MAX];
-    struct text names = {0};
+    struct git_objects names = {0};
     int rc = list_changes(repo, head, app, history, &names, err);
 
     if (rc == ERR_NONE)
-        rc = git_identify_objects(repo, &names, objects, 2 * history->count, err);
-    text_free(&names);
+        rc = git_identify_objects(repo, &names, objects, err);
     for (size_t i = 0; rc == ERR_NONE && i < history->count; i++) {
         history->items[i].code = objects[2 * i];
         history->items[i].steps = objects[2 * i + 1];

@@ -30,7 +30,7 @@ static int check_path(const struct git_repo *repo, const char *path, bool requir
                                   .output_max = (size_t)(GIT_RELEASES_MAX + 1) * COMMIT_TEXT};
     uint64_t versions[OF_EARLIER + GIT_RELEASES_MAX];
     struct child_result earlier;
-    struct text names = {0};
+    struct git_objects names = {0};
     size_t count = OF_EARLIER;
     int rc;
 
@@ -38,12 +38,12 @@ static int check_path(const struct git_repo *repo, const char *path, bool requir
     rc = git_read(repo, &call, &earlier, err, WHAT);
     if (rc != ERR_NONE)
         return rc;
-    text_put(&names, "%s:%s\n%s:%s\n", c->revision, path, c->later, path);
+    git_objects_add(&names, "%s:%s", c->revision, path);
+    git_objects_add(&names, "%s:%s", c->later, path);
     for (size_t i = 0; i < earlier.output_size / COMMIT_TEXT && i < GIT_RELEASES_MAX; i++, count++)
-        text_put(&names, "%.40s:%s\n", earlier.output + i * COMMIT_TEXT, path);
+        git_objects_add(&names, "%.40s:%s", earlier.output + i * COMMIT_TEXT, path);
     child_result_free(&earlier);
-    rc = git_identify_objects(repo, &names, versions, count, err);
-    text_free(&names);
+    rc = git_identify_objects(repo, &names, versions, err);
     if (rc != ERR_NONE || versions[OF_LATER] == versions[OF_REVISION])
         return rc;
     *is_back = required && versions[OF_LATER] == 0;

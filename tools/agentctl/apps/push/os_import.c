@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/deploy/git/objects/os_git_reader.h"
 #include "proto/base/encoding.h"
 #include "proto/base/unicode.h"
 
@@ -66,43 +67,32 @@ int import_read_files(const struct git_repo *repo, const char *tree, const char 
 int import_read_texts(const struct git_repo *repo, const char *tree, const char *folder,
                       bool keeps_cr, json_t *files, struct err *err)
 {
-    struct git_call call = {.args = {"cat-file", "--batch", "--buffer"},
-                            .output_max = GIT_PUSH_MAX};
-    struct child_result result = {0};
-    struct text names = {0};
+    struct git_reader reader = {.repo = repo, .what = "read the app's files"};
+    struct git_objects objects = {0};
     const char *path;
     json_t *unused;
-    size_t at = 0;
+    size_t next = 0;
     int rc;
 
     json_object_foreach(files, path, unused)
-        text_put(&names, "%s:%s%s%s\n", tree, folder, folder[0] && path[0] ? "/" : "", path);
-    call.input = names.data;
-    call.input_size = names.size;
-    rc = names.failed || files == NULL
-             ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-             : import_run_git(repo, &call, "read the app's files", &result, err);
+        git_objects_add(&objects, "%s:%s%s%s", tree, folder, folder[0] && path[0] ? "/" : "", path);
+    rc = files != NULL ? git_reader_read(&reader, &objects, GIT_PUSH_MAX, err)
+                       : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    git_reader_close(&reader);
     json_object_foreach(files, path, unused)
     {
-        char *header, *body;
-        size_t size;
+        const struct git_object *object;
 
-        if (rc != ERR_NONE || at >= result.output_size)
+        if (rc != ERR_NONE)
             break;
-        header = result.output + at; /* "ID TYPE SIZE", or "NAME missing" */
-        body = header + strcspn(header, "\n") + 1;
-        at = (size_t)(body - result.output);
-        if (body - header <= COMMIT_TEXT || header[COMMIT_TEXT - 1] != ' ')
-            continue;
-        size = strtoul(header + COMMIT_TEXT + strcspn(header + COMMIT_TEXT, " "), NULL, 10);
-        at += size + 1;
-        if (at <= result.output_size && header[COMMIT_TEXT] == 'b')
-            json_object_set_new(files, path, copy_with_lf(body, size, keeps_cr));
-        else if (path[0] == '\0')
-            json_object_set_new(files, path, json_stringn(header, COMMIT_TEXT - 1));
+        object = &objects.items[next++];
+        if (object->type == GIT_BLOB) /* its data lies in objects.output, which may be changed */
+            json_object_set_new(files, path,
+                                copy_with_lf((char *)object->data, object->size, keeps_cr));
+        else if (object->type != GIT_MISSING && path[0] == '\0')
+            json_object_set_new(files, path, json_string(object->id));
     }
-    child_result_free(&result);
-    text_free(&names);
+    git_objects_free(&objects);
     return rc;
 }
 

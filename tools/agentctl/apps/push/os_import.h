@@ -120,8 +120,8 @@ int import_drop_submodules(const struct git_repo *repo, const struct import *imp
 
 /* os_steps.c: adds the file of earlier release steps to @changes, if the app needs one. Errors:
  * those of Git and of desired_parse. */
-int import_add_steps(const struct git_repo *repo, const char *head, const struct import *import,
-                     struct import_changes *changes, struct err *err);
+int import_add_steps(const struct git_repo *repo, const char *head, const struct git_tree *tree,
+                     const struct import *import, struct import_changes *changes, struct err *err);
 
 /* ---- os_plan.c ---- */
 

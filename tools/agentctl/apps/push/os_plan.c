@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/deploy/git/os_git_sources.h"
 #include "tools/agentctl/apps/push/os_comeback.h"
 #include "tools/agentctl/apps/push/os_containers.h"
 #include "tools/agentctl/generate/recipes/link_advice.h"
@@ -21,6 +20,7 @@ struct version {
 struct planner {
     const struct git_repo *repo;
     const char *head;
+    struct git_tree *tree; /* of .head */
     const struct import *import;
     struct import_changes *changes;
     struct recipe_platform platform;
@@ -182,10 +182,21 @@ static int begin_settings(struct planner *p, struct err *err)
     return ERR_NONE;
 }
 
+/* NULL: the head is not valid. The caller frees it. */
+static struct desired *parse_head(const struct planner *p)
+{
+    struct desired *desired = NULL;
+    size_t count;
+    const struct desired_file *files = git_tree_files(p->tree, &count);
+
+    (void)desired_parse(p->head, files, count, &desired, NULL, NULL);
+    return desired;
+}
+
 static int check_name_is_free(const struct planner *p, struct err *err)
 {
     const char *name = p->import->name;
-    struct desired *desired = git_load_desired(p->repo, p->head);
+    struct desired *desired = parse_head(p);
     bool is_node = desired != NULL && desired_node(desired, name) != NULL;
     bool is_taken = false;
 
@@ -245,7 +256,7 @@ static bool omits_release(const struct planner *p)
 {
     const char *line = text_of(&p->next.plan.release);
     bool is_changed = strcmp(line, text_of(&p->old.plan.release)) != 0, omits;
-    struct desired *desired = line[0] != '\0' ? git_load_desired(p->repo, p->head) : NULL;
+    struct desired *desired = line[0] != '\0' ? parse_head(p) : NULL;
 
     omits = desired != NULL;
     for (size_t i = 0; omits && i < desired->workload_count; i++) {
@@ -399,11 +410,11 @@ static int plan_update(struct planner *p, struct err *err)
 }
 
 /* A setting of the build names the source too, and may come before the first push. */
-static bool is_deployed(const struct planner *p, const struct sources *sources)
+static bool is_deployed(const struct planner *p)
 {
     bool has_only_settings = p->settings != NULL && p->manifest[0] == '\0';
 
-    return !has_only_settings && sources_is_built(sources, p->changes->source);
+    return !has_only_settings && git_tree_builds(p->tree, p->changes->source);
 }
 
 int import_plan(const struct git_repo *repo, const char *head, const struct import *import,
@@ -414,7 +425,6 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
                         .import = import,
                         .changes = changes,
                         .platform = import->platform};
-    struct sources sources = {0};
     bool brings_code = !import->is_rollback && import->settings == NULL && !import->is_stored;
     int rc;
 
@@ -438,9 +448,9 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
     if (rc == ERR_NONE)
         rc = choose_way(&p, err);
     if (rc == ERR_NONE)
-        rc = git_find_sources(repo, head, &sources, err);
+        rc = git_read_tree(repo, head, &p.tree, err);
     if (rc == ERR_NONE)
-        rc = is_deployed(&p, &sources) ? plan_update(&p, err) : plan_first(&p, err);
+        rc = is_deployed(&p) ? plan_update(&p, err) : plan_first(&p, err);
     if (rc == ERR_NONE && p.container.way == WAY_BY_COMPOSE)
         containers_add_files(changes);
     if (rc == ERR_NONE && changes->is_first)
@@ -448,8 +458,8 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
     if (changes->manifest.failed || changes->settings.failed || changes->secret.failed)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && !changes->is_first && !changes->is_unchanged && brings_code)
-        rc = import_add_steps(repo, head, import, changes, err);
-    sources_free(&sources);
+        rc = import_add_steps(repo, head, p.tree, import, changes, err);
+    git_tree_free(p.tree);
     push_comeback_free(&p.comeback);
     free_version(&p.old);
     free_version(&p.next);

@@ -16,26 +16,20 @@ static size_t put_file(struct desired_file *files, size_t count, const char *pat
     return at < count ? count : count + 1;
 }
 
-/* Parses @head with @changes in memory, because the repository may belong to another user. */
-static int parse_changed(const struct git_repo *repo, const char *head,
+/* Parses the @tree of @head with @changes in memory, because the repository may belong to another
+ * user. */
+static int parse_changed(const char *head, const struct git_tree *tree,
                          const struct import_changes *changes, struct desired **next,
                          struct err *err)
 {
     char folder[DESIRED_PATH_MAX], marker[DESIRED_PATH_MAX];
-    const struct desired_file *before;
-    struct desired_file *files;
-    struct git_tree *tree;
     size_t count;
-    int rc = git_read_tree(repo, head, &tree, err);
+    const struct desired_file *before = git_tree_files(tree, &count);
+    struct desired_file *files = calloc(count + changes->count, sizeof *files);
+    int rc;
 
-    if (rc != ERR_NONE)
-        return rc;
-    before = git_tree_files(tree, &count);
-    files = calloc(count + changes->count, sizeof *files);
-    if (files == NULL) {
-        git_tree_free(tree);
+    if (files == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    }
     memcpy(files, before, count * sizeof *files);
     (void)sources_resolve(changes->manifest_path, SOURCES_DEFAULT, folder, marker);
     for (size_t i = 0; i < changes->count; i++) {
@@ -46,12 +40,11 @@ static int parse_changed(const struct git_repo *repo, const char *head,
     }
     rc = desired_parse(head, files, count, next, NULL, err);
     free(files);
-    git_tree_free(tree);
     return rc;
 }
 
-int import_add_steps(const struct git_repo *repo, const char *head, const struct import *import,
-                     struct import_changes *changes, struct err *err)
+int import_add_steps(const struct git_repo *repo, const char *head, const struct git_tree *tree,
+                     const struct import *import, struct import_changes *changes, struct err *err)
 {
     struct desired *next = NULL;
     struct git_steps steps;
@@ -60,7 +53,7 @@ int import_add_steps(const struct git_repo *repo, const char *head, const struct
 
     if (rc != ERR_NONE || steps.count == 0)
         return rc;
-    rc = parse_changed(repo, head, changes, &next, err);
+    rc = parse_changed(head, tree, changes, &next, err);
     if (rc == ERR_NONE)
         rc = git_describe_steps(repo, &steps, import->name, next, &changes->steps, err);
     desired_free(next);
