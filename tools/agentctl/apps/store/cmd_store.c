@@ -225,6 +225,8 @@ static int fetch_and_commit(const struct context *context, const char *name, con
 
     if (rc == ERR_NONE)
         rc = check_may_commit(context, err);
+    if (rc == ERR_NONE && !context->quiet)
+        fprintf(stderr, "Fetching the store %s\n", name);
     if (rc == ERR_NONE && store_fetch(store, &left_out, err) != ERR_NONE)
         rc = err_wrap(err, "%.100s", url);
     print_prefixed("", left_out.data);

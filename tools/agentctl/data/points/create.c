@@ -1,4 +1,6 @@
 /* agentctl data backup APP --with-db. */
+#include <stdio.h>
+
 #include "tools/agentctl/data/points/points.h"
 
 int points_create(const struct context *context, const char *app)
@@ -8,6 +10,8 @@ int points_create(const struct context *context, const char *app)
     const char *self = answer_read_self(status).name;
     int rc = status != NULL ? ERR_NONE : err.code;
 
+    if (rc == ERR_NONE && !context->quiet)
+        fprintf(stderr, "Making a restore point of %s\n", app);
     if (rc == ERR_NONE)
         rc =
             points_run_job(context, app, self, json_pack("{s:s}", "type", "create"), &result, &err);

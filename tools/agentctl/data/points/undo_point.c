@@ -44,6 +44,8 @@ int undo_point_keep_database(const struct context *context, const struct app_lin
     part = timeline_find_part(&survey.timeline, name);
     if (part != NULL && can_keep(context, point->app, part)) {
         snprintf(point->node, sizeof point->node, "%s", part->item.node);
+        if (!context->quiet)
+            fprintf(stderr, "Keeping the present database of %s as a restore point\n", point->app);
         rc = run_keep_job(context, point,
                           json_pack("{s:s, s:s, s:b}", "part", name, "by", by, "force", is_forced),
                           &result, err);
