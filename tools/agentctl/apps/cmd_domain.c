@@ -12,29 +12,40 @@
 
 #define CLUSTER_FILE "cluster.yaml"
 
-static bool has_host(const struct desired *desired, const char *app, const char *host)
+/* @routes are the items of GET /v1/objects. */
+static bool has_host(const json_t *routes, const char *app, const char *host)
 {
-    for (size_t i = 0; i < desired->route_count; i++)
-        if (strcmp(desired->routes[i].app, app) == 0 &&
-            desired_route_has_host(&desired->routes[i], host))
-            return true;
+    const json_t *route, *name;
+    size_t i, k;
+
+    json_array_foreach(routes, i, route)
+    {
+        json_array_foreach(json_object_get(route, "hosts"), k, name)
+        {
+            const char *hosts[] = {json_string_value(name), NULL};
+
+            if (member_is(route, "app", app) &&
+                desired_route_has_host(&(struct desired_route){.hosts = hosts}, host))
+                return true;
+        }
+    }
     return false;
 }
 
 static void print_hosts(const struct context *context, const struct route_edit *edit)
 {
-    struct desired *running = fetch_desired(context, "/v1/files", NULL, NULL);
+    json_t *running = client_get(context, "/v1/objects?kind=Route", NULL);
 
     for (const struct desired_route *r = edit->first; r != NULL; r = route_edit_next(edit, r))
         for (const char *const *host = r->hosts; *host != NULL; host++) {
             printf("http%s://%s%s\n", desired_host_has_tls(edit->desired, *host) ? "s" : "", *host,
                    r->path);
-            if (running != NULL && !has_host(running, edit->app, *host))
+            if (running != NULL && !has_host(json_object_get(running, "items"), edit->app, *host))
                 fprintf(stderr,
                         VERDICT_PREFIX "the release with %s does not run. See: releases %s\n",
                         *host, edit->app);
         }
-    desired_free(running);
+    json_decref(running);
 }
 
 /* Returns an object whose keys are the hosts that the settings give to @route. */

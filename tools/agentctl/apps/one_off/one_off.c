@@ -305,11 +305,12 @@ static int exchange_streams(struct client *c, json_t **answer, struct err *err)
 static int choose_pause(const struct client *c, const json_t *answer, int last_ms)
 {
     int most_ms = c->is_raw ? TERMINAL_PAUSE_MAX_MS : PAUSE_MAX_MS;
+    int longer_ms = last_ms + last_ms / 4 + 2; /* so that the end of a short command is seen soon */
 
     if (member_integer(answer, "written") > 0 || json_object_get(answer, "stdout") != NULL ||
         json_object_get(answer, "stderr") != NULL)
         return 0;
-    return last_ms < most_ms / 2 ? 2 * last_ms + 1 : most_ms;
+    return longer_ms < most_ms ? longer_ms : most_ms;
 }
 
 /* Ctrl-C asks for the end of an operation. A lost connection does not. */

@@ -13,7 +13,8 @@
 
 struct databases { /* the list in both its forms */
     json_t *items;
-    struct table *table; /* NULL with -o json, and before the first row */
+    struct table *table;     /* NULL with -o json, and before the first row */
+    struct desired *applied; /* NULL until a row needs it */
 };
 
 static void add_row(const struct context *context, const struct app_link *link, const char *size,
@@ -31,8 +32,7 @@ static void add_row(const struct context *context, const struct app_link *link, 
 
 /* Each of the @lines has an app, and may have a tab and a size. They are split in place. */
 static void add_items(const struct context *context, const struct tree_node *entry,
-                      const struct link_repository *repository, const struct desired *applied,
-                      char *lines, struct databases *list)
+                      const struct link_repository *repository, char *lines, struct databases *list)
 {
     for (char *size; (size = strsep(&lines, "\n")) != NULL;) {
         const char *app = strsep(&size, "\t"), *unlinked;
@@ -43,7 +43,9 @@ static void add_items(const struct context *context, const struct tree_node *ent
         if (app_link_describe(entry, app, &link, NULL) != ERR_NONE)
             continue;
         is_linked = app_link_find_variable(&link, repository, variable, sizeof variable);
-        is_used = app_link_find_user(&link, applied) != NULL;
+        if (list->applied == NULL && (!is_linked || context->json)) /* no other row shows it */
+            list->applied = fetch_desired(context, "/v1/files", NULL, NULL);
+        is_used = app_link_find_user(&link, list->applied) != NULL;
         unlinked = is_used ? "removed, but still in use" : "not linked";
         if (!context->json)
             add_row(context, &link, size, is_linked ? variable : unlinked, list);
@@ -102,7 +104,6 @@ static bool is_server(const struct tree_node *entry, const struct desired_worklo
 int db_list(const struct context *context, const struct catalog *catalog,
             const struct link_repository *repository)
 {
-    struct desired *applied = fetch_desired(context, "/v1/files", NULL, NULL);
     struct databases list = {.items = json_array()};
     int status = 0;
 
@@ -119,7 +120,7 @@ int db_list(const struct context *context, const struct catalog *catalog,
                                    "start it, push \"replicas: 1\" for it",
                                    link.server);
             else if (ask_server(context, &link, &answer) == 0)
-                add_items(context, entry, repository, applied, answer.data, &list);
+                add_items(context, entry, repository, answer.data, &list);
             else
                 status = fail_with(ERR_DEGRADED, "the list lacks what %s holds", link.server);
             text_free(&answer);
@@ -131,6 +132,6 @@ int db_list(const struct context *context, const struct catalog *catalog,
     else if (status == 0)
         printf("No app has a database. To give it one: add postgres --for APP\n");
     json_decref(list.items);
-    desired_free(applied);
+    desired_free(list.applied);
     return status;
 }

@@ -335,12 +335,13 @@ static int read_former(const struct context *context, struct listed *listed, str
     return ERR_NONE;
 }
 
-int points_list(const struct context *context, const char *app, bool shows_all)
+int points_list(const struct context *context, const char *app, struct desired *running,
+                bool shows_all)
 {
     struct listed listed = {.shows_all = shows_all};
     struct timeline *timeline = &listed.own.timeline;
     struct err err;
-    int rc = survey_read(context, app, &listed.own, &err);
+    int rc = survey_read_with(context, app, running, &listed.own, &err);
 
     if (rc == ERR_NONE && timeline->part_count == 0 && timeline->count == 0)
         rc = err_set(&err, ERR_NOTFOUND, POINTS_NO_PARTS, app);

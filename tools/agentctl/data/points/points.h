@@ -26,6 +26,9 @@ struct survey { /* what the cluster has of one app; begins as {0} */
 /* Replaces @survey. Free it after a failure too. */
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err);
+/* The same for a caller that has just read the @running state, which the survey then shares. */
+int survey_read_with(const struct context *context, const char *app, struct desired *running,
+                     struct survey *survey, struct err *err);
 /* The same for an app whose data another one gets. If it was removed, it has the parts of which
  * there are backups. */
 int survey_read_source(const struct context *context, const char *app, struct survey *survey,
@@ -82,7 +85,8 @@ int points_cancel(const struct context *context, const char *app, bool is_forced
 
 int points_create(const struct context *context, const char *app); /* create.c */
 /* list.c: without @shows_all, the table has only the newest few of each kind. */
-int points_list(const struct context *context, const char *app, bool shows_all);
+int points_list(const struct context *context, const char *app, struct desired *running,
+                bool shows_all);
 /* start.c: waits for @app after the job of @order has ended with @result. */
 int points_await_start(const struct context *context, const char *app,
                        const struct job_order *order, const json_t *result);

@@ -146,15 +146,17 @@ int survey_read_data(const struct context *context, struct survey *survey, struc
     return rc;
 }
 
-static int read_app(const struct context *context, const char *app, bool may_be_removed,
-                    struct survey *survey, struct err *err)
+/* @running is NULL unless the caller has read it. */
+static int read_app(const struct context *context, const char *app, struct desired *running,
+                    bool may_be_removed, struct survey *survey, struct err *err)
 {
     int rc;
 
     survey_free(survey);
     survey->app = app;
     snprintf(survey->stored_name, sizeof survey->stored_name, "%s" POINTS_SUFFIX, app);
-    survey->desired = fetch_desired(context, "/v1/files", NULL, err);
+    survey->desired =
+        running != NULL ? desired_share(running) : fetch_desired(context, "/v1/files", NULL, err);
     if (survey->desired == NULL)
         return err->code;
     survey->is_removed = may_be_removed;
@@ -170,13 +172,19 @@ static int read_app(const struct context *context, const char *app, bool may_be_
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err)
 {
-    return read_app(context, app, false, survey, err);
+    return read_app(context, app, NULL, false, survey, err);
+}
+
+int survey_read_with(const struct context *context, const char *app, struct desired *running,
+                     struct survey *survey, struct err *err)
+{
+    return read_app(context, app, running, false, survey, err);
 }
 
 int survey_read_source(const struct context *context, const char *app, struct survey *survey,
                        struct err *err)
 {
-    return read_app(context, app, true, survey, err);
+    return read_app(context, app, NULL, true, survey, err);
 }
 
 void survey_free(struct survey *survey)

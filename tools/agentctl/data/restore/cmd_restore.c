@@ -19,7 +19,7 @@ static int list_choices(const struct restore_call *call)
 
     /* Another app may have a workload with the name of a limited key's app. */
     if (route_has_points(&call->facts) || !limited_key_may_read(call->context, name))
-        return points_list(call->context, name, call->order->is_for_all);
+        return points_list(call->context, name, call->desired, call->order->is_for_all);
     return data_list(call->context, name);
 }
 
