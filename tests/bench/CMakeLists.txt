@@ -13,7 +13,7 @@ add_test(NAME unit.figures
 set_tests_properties(unit.figures PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 # Each benchmark in its smallest form, which only shows that it still runs.
-foreach(name IN ITEMS agent data deploy edge gitops gossip house images kills kube lag logs monitoring pair pipeline supervise vip workloads)
+foreach(name IN ITEMS agent data deploy edge gitops gossip house images kills kube lag logs monitoring owner pair pipeline supervise vip workloads)
   set(command ${CMAKE_CURRENT_SOURCE_DIR}/${name} --smoke --build ${CMAKE_BINARY_DIR})
   if(name STREQUAL kube)
     list(PREPEND command ${CMAKE_SOURCE_DIR}/tests/k3s/programs.sh)
