@@ -118,7 +118,7 @@ GROUPS = [
      row("domain shop remove store.local", "domain, remove")],
     [row("password site set ann", "password, set"),
      row("password site remove", "password, remove")],
-    [row("timeout 6{n:02}", "timeout, set")],
+    [row("timeout 601", "timeout, set"), untimed("timeout 600")],
     [row("decline alerts")],
     [row("rebuild site")],
     [push("a program", "shop", lambda n: {"version": str(n)}), row("rollback shop")],
