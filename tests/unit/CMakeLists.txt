@@ -67,6 +67,7 @@ target_sources(test_notify PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/os_notify.c)
 target_sources(test_state_json PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/state_json.c
   ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/deployments.c)
 target_sources(test_deployments PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/deployments.c)
+target_sources(test_app_part PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/app_part.c)
 target_sources(test_page_devices PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/page/devices.c
   ${CMAKE_SOURCE_DIR}/agent/daemon/api/page/guard.c)
 target_sources(test_releases PRIVATE ${CMAKE_SOURCE_DIR}/agent/daemon/api/deploy/release_results.c)

@@ -276,7 +276,7 @@ static const struct route {
     {"POST", "/v1/secrets/reseal", .handle = api_post_reseal},
     /* Whether a text with sealed parts stands for a value. Body: text, value. */
     {"POST", "/v1/secrets/compare", .handle = api_post_compare},
-    /* The files of the applied commit. Query: rev for another commit. binaryFiles is base64. */
+    /* The applied files; binaryFiles is base64. Query: rev; or app, without unrelated apps. */
     {"GET", "/v1/files", .handle = api_get_files, .without_cluster = true},
     /* Prepares a commit for /v1/commit. Body: subject, parent, and files or path and content. */
     {"POST", "/v1/files", .handle = api_post_files},

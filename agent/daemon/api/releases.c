@@ -27,22 +27,19 @@ static bool check_query(struct http_request *request, const char *app, const cha
     return false;
 }
 
-/* The caller frees the result. *@named is the release of @commit, which may be ""; or NULL. */
-static struct git_releases *read_releases(const struct git_repo *repo, const char *app,
-                                          const char *commit, const struct git_release **named,
-                                          struct err *err)
+/* *@named is the release of @commit, which may be ""; or NULL. @releases NULL: there was no memory.
+ */
+static int read_releases(const struct git_repo *repo, const char *app, const char *commit,
+                         struct git_releases *releases, const struct git_release **named,
+                         struct err *err)
 {
-    struct git_releases *releases = calloc(1, sizeof *releases);
     int rc = releases != NULL ? git_list_releases(repo, app, releases, err)
                               : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 
     *named = NULL;
     if (rc == ERR_NONE && commit[0] != '\0')
         rc = git_find_release(repo, releases, commit, named, err);
-    if (rc == ERR_NONE)
-        return releases;
-    free(releases);
-    return NULL;
+    return rc;
 }
 
 /* ---- the list: the node has the records, the store older results, and Git the commits ---- */
@@ -53,6 +50,7 @@ struct list_task {
     char app[NODE_NAME_MAX + 1];
     char running[COMMIT_TEXT];
     json_t *records, *earlier; /* as release_results_add takes them */
+    struct git_releases *releases;
     json_t *document;
     struct err err;
 };
@@ -128,17 +126,15 @@ static void read_commits(void *value, struct store *store)
     struct list_task *task = value;
     const struct git_repo *repo = &task->api->repository->repo;
     const struct git_release *running;
-    struct git_releases *releases =
-        read_releases(repo, task->app, task->running, &running, &task->err);
 
     (void)store;
-    if (releases == NULL)
+    if (read_releases(repo, task->app, task->running, task->releases, &running, &task->err) !=
+        ERR_NONE)
         return;
-    task->document = list_releases(repo, releases, running, &task->err);
+    task->document = list_releases(repo, task->releases, running, &task->err);
     for (size_t i = 0; i < json_array_size(task->records); i++)
         mark_undone(repo, task->app, json_array_get(task->records, i));
     release_results_add(json_object_get(task->document, "items"), task->records, task->earlier);
-    free(releases);
 }
 
 static void reply_list(void *value)
@@ -148,6 +144,7 @@ static void reply_list(void *value)
     api_reply_outcome(task->request, task->document, &task->err);
     json_decref(task->records);
     json_decref(task->earlier);
+    free(task->releases);
 }
 
 static void start_reading_commits(void *value)
@@ -171,6 +168,21 @@ static void explain_wait(const struct status *status, const char *app, json_t *r
         json_object_set_new(wait, "message", json_sprintf("on %s: %s", node, reason));
 }
 
+/* The node has parsed the files of @app already, unless it runs an earlier revision of it. */
+static struct git_releases *prepare_releases(const struct node *node, const char *app)
+{
+    struct git_releases *releases = calloc(1, sizeof *releases);
+    const struct recipe *recipe = node_recipe(node);
+    char folder[DESIRED_PATH_MAX];
+
+    if (releases == NULL || recipe == NULL || node_desired(node) == NULL)
+        return releases;
+    snprintf(folder, sizeof folder, "apps/%s/", app);
+    if (strcmp(recipe_find_source(recipe, folder), recipe->head) == 0)
+        git_expect_releases(recipe->head, node_desired(node), app, releases);
+    return releases;
+}
+
 void api_get_releases(struct api *api, struct http_request *request)
 {
     const char *app = http_query(request, "app"), *running = http_query(request, "running");
@@ -186,6 +198,7 @@ void api_get_releases(struct api *api, struct http_request *request)
     task.records = release_json_list(node_commits(api->self->node), app);
     explain_wait(status, app, json_array_get(task.records, 0));
     status_free(status);
+    task.releases = prepare_releases(api->self->node, app);
     if (task.records == NULL ||
         task_start(api->persist->store, read_earlier_results, start_reading_commits, &task,
                    sizeof task, &task.err) != ERR_NONE)
@@ -232,11 +245,12 @@ static json_t *run_query(struct api *api, void *value, struct store *store, stru
     const struct git_repo *repo = &api->repository->repo;
     const struct releases_query *query = value;
     const struct git_release *named;
-    struct git_releases *releases = read_releases(repo, query->app, query->commit, &named, err);
-    json_t *document =
-        releases != NULL ? propose_rollback(repo, query, releases, named, err) : NULL;
+    struct git_releases *releases = calloc(1, sizeof *releases);
+    json_t *document = NULL;
 
     (void)store;
+    if (read_releases(repo, query->app, query->commit, releases, &named, err) == ERR_NONE)
+        document = propose_rollback(repo, query, releases, named, err);
     free(releases);
     return document;
 }

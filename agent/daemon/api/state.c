@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/cluster/persist/good_revisions.h"
+#include "agent/daemon/api/deploy/app_part.h"
 #include "agent/daemon/api/deploy/deployments.h"
 #include "agent/daemon/api/deploy/release_json.h"
 #include "agent/daemon/api/deploy/state_json.h"
@@ -115,16 +116,43 @@ static json_t *run_files(struct api *api, void *value, struct store *store, stru
     return rc == ERR_NONE ? run_mixture(api, &whole, store, err) : NULL;
 }
 
+static json_t *run_part(struct api *api, void *value, struct store *store, struct err *err)
+{
+    const struct recipe *recipe = value;
+    struct git_mixed mixed;
+    json_t *document = NULL;
+
+    (void)store;
+    if (git_mixed_read_part(&api->repository->repo, recipe, &mixed, err) == ERR_NONE)
+        document = files_json(recipe->commit, mixed.files, mixed.count);
+    git_mixed_free(&mixed);
+    return document;
+}
+
+static void start_part(struct api *api, struct http_request *request, const struct recipe *running,
+                       const char *app)
+{
+    struct recipe *part = app_part_choose(running, node_desired(api->self->node), app);
+
+    if (part != NULL)
+        api_run(api, request, api->repository->git, run_part, NULL, part, recipe_size(part->count));
+    else
+        api_reply_nomem(request);
+    free(part);
+}
+
 /* Without a revision, each app is as it runs. */
 void api_get_files(struct api *api, struct http_request *request)
 {
-    const char *revision = http_query(request, "rev");
+    const char *revision = http_query(request, "rev"), *app = http_query(request, "app");
     const struct recipe *running = api->self->node != NULL ? node_recipe(api->self->node) : NULL;
-    bool named = revision != NULL;
+    bool named = revision != NULL, is_for_app = app != NULL && name_valid(app);
 
     if (!named)
         revision = uv_sync_applied(api->repository->sync);
-    if (!named && running != NULL)
+    if (!named && running != NULL && is_for_app && node_desired(api->self->node) != NULL)
+        start_part(api, request, running, app);
+    else if (!named && running != NULL)
         api_run(api, request, api->repository->git, run_mixture, NULL, running,
                 recipe_size(running->count));
     else if (!named && revision[0] == '\0') /* no commit is applied yet */

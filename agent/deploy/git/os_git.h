@@ -160,6 +160,17 @@ struct git_tree; /* owns the files of a commit */
 int git_read_tree(const struct git_repo *repo, const char *commit, struct git_tree **tree,
                   struct err *err);
 
+/* Chooses apps by their name. */
+struct git_part {
+    bool (*has_app)(const void *context, const char *app);
+    const void *context;
+};
+
+/* git_read_tree without the folders of the apps that @part lacks; NULL: it has all. The result may
+ * be invalid although the commit is valid, because an app can use what another one defines. */
+int git_read_part(const struct git_repo *repo, const char *commit, const struct git_part *part,
+                  struct git_tree **tree, struct err *err);
+
 /* ERR_INVALID if @commit has a submodule below apps/ that @before ("" for nothing) lacks. In a
  * source folder, a build would find it empty. */
 int git_refuse_submodules(const struct git_repo *repo, const char *before, const char *commit,

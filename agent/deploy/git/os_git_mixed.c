@@ -1,16 +1,33 @@
 #include "agent/deploy/git/os_git_mixed.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+struct origin {
+    const struct recipe *recipe;
+    const char *commit;
+};
+
+static bool is_from_origin(const void *context, const char *app)
+{
+    const struct origin *origin = context;
+    char folder[DESIRED_PATH_MAX];
+
+    snprintf(folder, sizeof folder, "apps/%s/", app);
+    return strcmp(recipe_find_source(origin->recipe, folder), origin->commit) == 0;
+}
+
 /* Adds the files that @recipe takes from @commit. */
 static int add_commit(const struct git_repo *repo, const struct recipe *recipe, const char *commit,
-                      struct git_mixed *mixed, struct err *err)
+                      bool is_partial, struct git_mixed *mixed, struct err *err)
 {
+    const struct git_part part = {is_from_origin, &(struct origin){recipe, commit}};
     const struct desired_file *files;
     struct desired_file *grown;
     size_t count;
-    int rc = git_read_tree(repo, commit, &mixed->trees[mixed->tree_count], err);
+    int rc = git_read_part(repo, commit, is_partial ? &part : NULL,
+                           &mixed->trees[mixed->tree_count], err);
 
     if (rc != ERR_NONE)
         return rc;
@@ -48,23 +65,35 @@ static bool needs_reading(const struct recipe *recipe, size_t at)
     return commit[0] != '\0' && strcmp(commit, recipe->head) != 0;
 }
 
-int git_mixed_read(const struct git_repo *repo, const struct recipe *recipe,
-                   struct git_mixed *mixed, struct err *err)
+static int read_commits(const struct git_repo *repo, const struct recipe *recipe, bool is_partial,
+                        struct git_mixed *mixed, struct err *err)
 {
     int rc;
 
     *mixed = (struct git_mixed){.trees = calloc(recipe->count + 1, sizeof(struct git_tree *))};
     if (mixed->trees == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    rc = add_commit(repo, recipe, recipe->head, mixed, err);
+    rc = add_commit(repo, recipe, recipe->head, is_partial, mixed, err);
     for (size_t i = 0; rc == ERR_NONE && i < recipe->count; i++) {
         if (!needs_reading(recipe, i))
             continue;
         rc = check_source(repo, &recipe->sources[i], recipe->head, err);
         if (rc == ERR_NONE)
-            rc = add_commit(repo, recipe, recipe->sources[i].commit, mixed, err);
+            rc = add_commit(repo, recipe, recipe->sources[i].commit, is_partial, mixed, err);
     }
     return rc;
+}
+
+int git_mixed_read(const struct git_repo *repo, const struct recipe *recipe,
+                   struct git_mixed *mixed, struct err *err)
+{
+    return read_commits(repo, recipe, false, mixed, err);
+}
+
+int git_mixed_read_part(const struct git_repo *repo, const struct recipe *recipe,
+                        struct git_mixed *mixed, struct err *err)
+{
+    return read_commits(repo, recipe, true, mixed, err);
 }
 
 void git_mixed_free(struct git_mixed *mixed)

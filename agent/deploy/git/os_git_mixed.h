@@ -16,6 +16,9 @@ struct git_mixed {
  * is not in the history of the head. */
 int git_mixed_read(const struct git_repo *repo, const struct recipe *recipe,
                    struct git_mixed *mixed, struct err *err);
+/* The same with git_read_part, which does not open the apps that are left out. */
+int git_mixed_read_part(const struct git_repo *repo, const struct recipe *recipe,
+                        struct git_mixed *mixed, struct err *err);
 void git_mixed_free(struct git_mixed *mixed);
 
 #endif

@@ -130,6 +130,12 @@ static int fill_tree(struct git_tree *tree, struct err *err)
 int git_read_tree(const struct git_repo *repo, const char *commit, struct git_tree **tree,
                   struct err *err)
 {
+    return git_read_part(repo, commit, NULL, tree, err);
+}
+
+int git_read_part(const struct git_repo *repo, const char *commit, const struct git_part *part,
+                  struct git_tree **tree, struct err *err)
+{
     struct git_reader reader = {.repo = repo, .what = WHAT};
     struct git_tree *found = calloc(1, sizeof *found);
     const struct err *unreadable;
@@ -137,7 +143,7 @@ int git_read_tree(const struct git_repo *repo, const char *commit, struct git_tr
 
     if (found == NULL)
         return err_set(err, ERR_NOMEM, "cannot " WHAT ": out of memory");
-    rc = git_listing_walk(&reader, commit, &found->listing, err);
+    rc = git_listing_walk(&reader, commit, part, &found->listing, err);
     if (rc == ERR_NONE)
         rc = choose_files(&found->listing, err);
     if (rc == ERR_NONE)

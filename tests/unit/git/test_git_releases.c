@@ -106,6 +106,27 @@ static void a_release_changes_or_retries_the_app(void **state)
                     "b* a");
 }
 
+static void folders_of_an_earlier_head_are_not_taken(void **state)
+{
+    static struct git_releases releases;
+    struct desired *earlier = NULL;
+    char head[COMMIT_TEXT];
+
+    on(*state, "-B main base", BUILT "built shop ../../src/s v1; at 1");
+    OK(git_head(&repo, head, &err));
+    OK(git_parse_commit(&repo, head, &earlier, &err));
+    for (int has_moved = 0; has_moved <= 1; has_moved++) {
+        releases = (struct git_releases){0};
+        git_expect_releases(head, earlier, "shop", &releases);
+        OK(git_list_releases(&repo, "shop", &releases, &err));
+        assert_int_equal(releases.folder_count, 2);
+        assert_string_equal(releases.folders[1], has_moved ? "src/t" : "src/s");
+        if (!has_moved)
+            on(*state, "main", BUILT "built shop ../../src/t v1; at 2");
+    }
+    desired_free(earlier);
+}
+
 static void a_damaged_index_of_the_history_is_dropped(void **state)
 {
     on(*state, "-B main base", "");
@@ -122,6 +143,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_release_changes_or_retries_the_app, set_up_base,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_damaged_index_of_the_history_is_dropped, set_up_base,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(folders_of_an_earlier_head_are_not_taken, set_up_base,
                                         tear_down),
         cmocka_unit_test_setup_teardown(only_that_app_goes_back, set_up_base, tear_down),
         cmocka_unit_test_setup_teardown(a_rollback_to_a_setting_names_the_push_of_its_code,

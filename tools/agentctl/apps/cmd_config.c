@@ -288,8 +288,12 @@ static int edit_settings(void *editor, json_t *base, struct err *err)
     struct settings s = {.app = wanted->app, .before = base, .files = wanted->files};
     const char *name;
     json_t *value;
-    int rc = parse_commit_files(base, &s.desired, err);
+    int rc = ERR_NONE;
 
+    if (base == wanted->before && wanted->desired != NULL)
+        s.desired = desired_share(wanted->desired);
+    else
+        rc = parse_commit_files(base, &s.desired, err);
     if (rc == ERR_NONE && apps_has_workloads(wanted->desired, s.app) &&
         !apps_has_workloads(s.desired, s.app))
         rc = err_set(err, ERR_CONFLICT, "%s has just been removed, so nothing was changed", s.app);

@@ -1,5 +1,6 @@
 /* The job that lists an app's releases and restore points for its view on the status page.
  * struct page_app in agent/daemon/web/page.h describes the lines of its output, a JSON array. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -94,12 +95,22 @@ static void add_points(json_t *lines, const struct survey *survey)
                  json_pack("{s:s+}", "problem", survey->list.problems->node, " does not answer"));
 }
 
+/* NULL also if the part is not valid without the others, as when it uses a secret of theirs. */
+static struct desired *fetch_part(const struct context *context, const char *app)
+{
+    char path[sizeof "/v1/files?app=" + NODE_NAME_MAX];
+
+    snprintf(path, sizeof path, "/v1/files?app=%s", app);
+    return fetch_desired(context, path, NULL, NULL);
+}
+
 /* The log archive is not asked, because that would run a script of its server. */
 int page_work(const struct context *context, const char *id, json_t *order)
 {
     const char *app = "";
     int shows_output = 0;
     struct survey survey = {0};
+    struct desired *part;
     struct err err;
     json_t *lines;
     int rc;
@@ -112,7 +123,9 @@ int page_work(const struct context *context, const char *id, json_t *order)
     if (!shows_output && setenv(LIMITED_KEY_VARIABLE, app, 1) != 0)
         return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     lines = json_array();
-    rc = survey_read(context, app, &survey, &err);
+    part = fetch_part(context, app);
+    rc = survey_read_with(context, app, part, &survey, &err);
+    desired_free(part);
     add_releases(lines, &survey.timeline);
     if (rc != ERR_NONE && survey.timeline.releases.json == NULL)
         add_line(lines, "releases", json_pack("{s:s}", "problem", err.text));

@@ -11,6 +11,7 @@
 struct walk {
     struct git_reader *reader;
     const char *commit;
+    const struct git_part *part;
     struct git_listing *listing;
     size_t level;                    /* the index of the first entry of the deepest level */
     size_t files_size, folders_size; /* counted against GIT_LISTING_MAX */
@@ -155,17 +156,26 @@ static int add_entry(struct walk *walk, const char *folder, const struct git_ent
 }
 
 /* @folder is "" for the root. */
-static int add_entries(struct walk *walk, const char *folder, const struct git_object *tree,
-                       struct err *err)
+static bool is_listed(const struct walk *walk, const char *folder, const struct git_entry *entry)
 {
     static const char *const read_at_root[] = {"cluster.yaml", "apps", DESIRED_BESIDE,
                                                DESIRED_CLUSTERS_ASTRAY, NULL};
+    bool is_app = strcmp(folder, "apps") == 0 && entry->kind == GIT_ENTRY_FOLDER;
+
+    if (is_app && walk->part != NULL)
+        return walk->part->has_app(walk->part->context, entry->name);
+    return folder[0] != '\0' || text_list_has(read_at_root, entry->name);
+}
+
+static int add_entries(struct walk *walk, const char *folder, const struct git_object *tree,
+                       struct err *err)
+{
     struct git_entries entries = git_entries_begin(tree);
     struct git_entry entry;
     int rc = tree->type == GIT_TREE ? ERR_NONE : report_damage(folder, err);
 
     while (rc == ERR_NONE && git_entries_next(&entries, &entry))
-        if (folder[0] != '\0' || text_list_has(read_at_root, entry.name))
+        if (is_listed(walk, folder, &entry))
             rc = add_entry(walk, folder, &entry, err);
     if (entries.is_malformed)
         return err_set(err, ERR_INVALID,
@@ -288,10 +298,10 @@ static void drop_folders_and_sources(struct git_listing *listing)
     listing->count = kept;
 }
 
-int git_listing_walk(struct git_reader *reader, const char *commit, struct git_listing *listing,
-                     struct err *err)
+int git_listing_walk(struct git_reader *reader, const char *commit, const struct git_part *part,
+                     struct git_listing *listing, struct err *err)
 {
-    struct walk walk = {.reader = reader, .commit = commit, .listing = listing};
+    struct walk walk = {.reader = reader, .commit = commit, .part = part, .listing = listing};
     int rc = git_check_commit(commit, err);
 
     if (rc == ERR_NONE)

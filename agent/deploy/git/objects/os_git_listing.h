@@ -28,10 +28,10 @@ struct git_listing {        /* starts as {0} */
     size_t output_count, output_room;
 };
 
-/* @commit may be a tree too. Errors: ERR_NOTFOUND (it is missing), ERR_INVALID (a tree is
- * malformed), ERR_LIMIT. */
-int git_listing_walk(struct git_reader *reader, const char *commit, struct git_listing *listing,
-                     struct err *err);
+/* @commit may be a tree too, and @part is as for git_read_part. Errors: ERR_NOTFOUND (it is
+ * missing), ERR_INVALID (a tree is malformed), ERR_LIMIT. */
+int git_listing_walk(struct git_reader *reader, const char *commit, const struct git_part *part,
+                     struct git_listing *listing, struct err *err);
 
 /* Reads the data that the files still lack. The caller has judged their sizes. */
 int git_listing_read_data(struct git_reader *reader, struct git_listing *listing, struct err *err);

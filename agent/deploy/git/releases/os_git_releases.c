@@ -32,14 +32,14 @@ static int add_folder(struct git_releases *releases, const char *folder, struct 
     return ERR_NONE;
 }
 
-static int find_folders(const struct git_repo *repo, struct git_releases *releases, struct err *err)
+static int find_folders(const struct desired *desired, struct git_releases *releases,
+                        struct err *err)
 {
-    struct desired *desired = NULL;
-    char own[DESIRED_PATH_MAX];
-    int rc = git_parse_commit(repo, releases->head, &desired, err);
+    int rc = ERR_NONE;
 
-    snprintf(own, sizeof own, "apps/%s", releases->app);
-    snprintf(releases->folders[releases->folder_count++], DESIRED_PATH_MAX, "%s", own);
+    releases->has_objects = false;
+    releases->folder_count = 1;
+    snprintf(releases->folders[0], DESIRED_PATH_MAX, "apps/%s", releases->app);
     for (size_t i = 0; rc == ERR_NONE && i < desired->workload_count; i++) {
         const struct desired_result *build = result_find(&desired->workloads[i], NULL);
 
@@ -51,6 +51,29 @@ static int find_folders(const struct git_repo *repo, struct git_releases *releas
     for (size_t i = 0; rc == ERR_NONE && i < desired->route_count; i++)
         if (strcmp(desired->routes[i].app, releases->app) == 0)
             releases->has_objects = true;
+    return rc;
+}
+
+void git_expect_releases(const char *head, const struct desired *desired, const char *app,
+                         struct git_releases *releases)
+{
+    snprintf(releases->app, sizeof releases->app, "%s", app);
+    if (find_folders(desired, releases, NULL) == ERR_NONE)
+        snprintf(releases->head, sizeof releases->head, "%s", head);
+}
+
+static int read_head(const struct git_repo *repo, struct git_releases *releases, struct err *err)
+{
+    struct desired *desired = NULL;
+    char head[COMMIT_TEXT];
+    int rc = git_head(repo, head, err);
+
+    if (rc != ERR_NONE || strcmp(head, releases->head) == 0)
+        return rc;
+    memcpy(releases->head, head, sizeof head);
+    rc = git_parse_commit(repo, head, &desired, err);
+    if (rc == ERR_NONE)
+        rc = find_folders(desired, releases, err);
     desired_free(desired);
     return rc;
 }
@@ -248,9 +271,7 @@ int git_list_releases(const struct git_repo *repo, const char *app, struct git_r
     if (!name_valid(app))
         return err_set(err, ERR_INVALID, "that is not the name of an app. See agentctl apps");
     snprintf(releases->app, sizeof releases->app, "%s", app);
-    rc = git_head(repo, releases->head, err);
-    if (rc == ERR_NONE)
-        rc = find_folders(repo, releases, err);
+    rc = read_head(repo, releases, err);
     if (rc == ERR_NONE)
         rc = read_history(repo, releases, &has_merge, err);
     if (rc == ERR_NONE && releases->count == 0)

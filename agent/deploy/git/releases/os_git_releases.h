@@ -34,6 +34,11 @@ struct git_releases {
     struct git_release items[GIT_RELEASES_MAX]; /* the newest first */
 };
 
+/* For a caller whose @desired has @app as the commit @head has it. If the branch stands there,
+ * git_list_releases for the same zeroed @releases then reads no files. Pure. */
+void git_expect_releases(const char *head, const struct desired *desired, const char *app,
+                         struct git_releases *releases);
+
 /* Fills the zeroed @releases from the branch. Errors: ERR_NOTFOUND (it has never had such an app),
  * ERR_INVALID (@app is no name), ERR_LIMIT. */
 int git_list_releases(const struct git_repo *repo, const char *app, struct git_releases *releases,

@@ -6,6 +6,7 @@
 
 #include "agent/deploy/git/os_git_run.h"
 #include "agent/deploy/git/releases/os_git_releases.h"
+#include "agent/desired/parse/files.h"
 #include "agent/desired/parse/sources.h"
 
 #define WHAT "find the app's earlier release steps"
@@ -130,6 +131,17 @@ static void choose_commits(const struct history *history, const struct change *n
     }
 }
 
+bool git_may_have_steps(const struct desired_file *files, size_t count, const char *app)
+{
+    char owner[NODE_NAME_MAX + 1];
+
+    for (const struct desired_file *file = files; file < files + count; file++)
+        if (desired_app_of_path(file->path, owner) && strcmp(owner, app) == 0 &&
+            files_mentions(file, "preUpdate"))
+            return true;
+    return false;
+}
+
 int git_find_steps(const struct git_repo *repo, const char *head, const char *app, const char *tree,
                    bool is_ancestor, struct git_steps *steps, struct err *err)
 {
@@ -234,6 +246,29 @@ static void drop_same_settings(struct git_steps *steps)
         steps->count = 0;
 }
 
+static bool is_named(const void *name, const char *app)
+{
+    return strcmp(name, app) == 0;
+}
+
+/* Reads only the folder of @app. */
+static int may_have_step(const struct git_repo *repo, const char *commit, const char *app,
+                         bool *may_have, struct err *err)
+{
+    const struct desired_file *files;
+    struct git_tree *tree;
+    size_t count;
+    int rc = git_read_part(repo, commit, &(struct git_part){is_named, app}, &tree, err);
+
+    *may_have = true;
+    if (rc != ERR_NONE) /* another app's manifest may make its files valid */
+        return rc == ERR_INVALID || rc == ERR_LIMIT ? ERR_NONE : rc;
+    files = git_tree_files(tree, &count);
+    *may_have = git_may_have_steps(files, count, app);
+    git_tree_free(tree);
+    return ERR_NONE;
+}
+
 /* Appends the @file that @app needs in the commit @text. Others report it if that is invalid. */
 static int describe_commit(const struct git_repo *repo, const char *head, const char *app,
                            const char *text, bool is_setting, struct text *file, struct err *err)
@@ -244,13 +279,14 @@ static int describe_commit(const struct git_repo *repo, const char *head, const 
     const struct git_call find_tree = {.args = {"rev-parse", "--verify", name}};
     struct git_steps steps = {0};
     struct desired *next = NULL;
-    bool is_pushed = false;
-    int rc;
+    bool is_pushed = false, may_have = false;
+    int rc = git_write_commit(repo, text, strlen(text), commit, err);
 
     snprintf(source, sizeof source, "apps/%s/src", app);
-    rc = git_finds_any(repo, &find_push, &is_pushed, err);
-    if (rc == ERR_NONE && is_pushed)
-        rc = git_write_commit(repo, text, strlen(text), commit, err);
+    if (rc == ERR_NONE)
+        rc = may_have_step(repo, commit, app, &may_have, err);
+    if (rc == ERR_NONE && may_have)
+        rc = git_finds_any(repo, &find_push, &is_pushed, err);
     if (rc != ERR_NONE || !is_pushed)
         return rc;
     snprintf(name, sizeof name, "%s:%s", commit, source);

@@ -18,6 +18,9 @@ struct git_steps {
     size_t count; /* 0: the code is new */
 };
 
+/* False: the @files of a commit give @app no release step, which this tells without a parse. */
+bool git_may_have_steps(const struct desired_file *files, size_t count, const char *app);
+
 /* Chooses the commits that matter if @app gets the source folder @tree on top of @head.
  * @is_ancestor: the commit will have the trailer above. */
 int git_find_steps(const struct git_repo *repo, const char *head, const char *app, const char *tree,

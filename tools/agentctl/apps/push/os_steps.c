@@ -16,20 +16,19 @@ static size_t put_file(struct desired_file *files, size_t count, const char *pat
     return at < count ? count : count + 1;
 }
 
-/* Parses the @tree of @head with @changes in memory, because the repository may belong to another
- * user. */
-static int parse_changed(const char *head, const struct git_tree *tree,
-                         const struct import_changes *changes, struct desired **next,
-                         struct err *err)
+/* Returns the files of @tree after @changes, which the caller frees. They stay in memory, because
+ * the repository may belong to another user. @marker holds a path of theirs. */
+static struct desired_file *apply_changes(const struct git_tree *tree,
+                                          const struct import_changes *changes,
+                                          char marker[DESIRED_PATH_MAX], size_t *changed_count)
 {
-    char folder[DESIRED_PATH_MAX], marker[DESIRED_PATH_MAX];
+    char folder[DESIRED_PATH_MAX];
     size_t count;
     const struct desired_file *before = git_tree_files(tree, &count);
     struct desired_file *files = calloc(count + changes->count, sizeof *files);
-    int rc;
 
     if (files == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        return NULL;
     memcpy(files, before, count * sizeof *files);
     (void)sources_resolve(changes->manifest_path, SOURCES_DEFAULT, folder, marker);
     for (size_t i = 0; i < changes->count; i++) {
@@ -38,22 +37,28 @@ static int parse_changed(const char *head, const struct git_tree *tree,
         count = change->content != NULL ? put_file(files, count, change->path, change->content)
                                         : put_file(files, count, marker, change->tree);
     }
-    rc = desired_parse(head, files, count, next, NULL, err);
-    free(files);
-    return rc;
+    *changed_count = count;
+    return files;
 }
 
 int import_add_steps(const struct git_repo *repo, const char *head, const struct git_tree *tree,
                      const struct import *import, struct import_changes *changes, struct err *err)
 {
+    char marker[DESIRED_PATH_MAX];
     struct desired *next = NULL;
-    struct git_steps steps;
-    int rc = git_find_steps(repo, head, import->name, changes->tree, import->precedes[0] != '\0',
-                            &steps, err);
+    struct git_steps steps = {0};
+    size_t count;
+    struct desired_file *files = apply_changes(tree, changes, marker, &count);
+    int rc = ERR_NONE;
 
-    if (rc != ERR_NONE || steps.count == 0)
-        return rc;
-    rc = parse_changed(head, tree, changes, &next, err);
+    if (files == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (git_may_have_steps(files, count, import->name))
+        rc = git_find_steps(repo, head, import->name, changes->tree, import->precedes[0] != '\0',
+                            &steps, err);
+    if (rc == ERR_NONE && steps.count > 0)
+        rc = desired_parse(head, files, count, &next, NULL, err);
+    free(files);
     if (rc == ERR_NONE)
         rc = git_describe_steps(repo, &steps, import->name, next, &changes->steps, err);
     desired_free(next);

@@ -26,7 +26,7 @@ struct survey { /* what the cluster has of one app; begins as {0} */
 /* Replaces @survey. Free it after a failure too. */
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err);
-/* The same for a caller that has just read the @running state, which the survey then shares. */
+/* The same with the @running state that the caller has just read, unless that is NULL. */
 int survey_read_with(const struct context *context, const char *app, struct desired *running,
                      struct survey *survey, struct err *err);
 /* The same for an app whose data another one gets. If it was removed, it has the parts of which
