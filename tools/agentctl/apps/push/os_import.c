@@ -83,7 +83,7 @@ int import_read_texts(const struct git_repo *repo, const char *tree, const char 
     {
         const struct git_object *object;
 
-        if (rc != ERR_NONE)
+        if (rc != ERR_NONE || objects.items == NULL)
             break;
         object = &objects.items[next++];
         if (object->type == GIT_BLOB) /* its data lies in objects.output, which may be changed */
