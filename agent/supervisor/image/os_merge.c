@@ -44,11 +44,14 @@ static bool add_directory(int top, const struct tree_entry *entry)
            fchmodat(top, entry->path, entry->stat.st_mode & ALLPERMS, 0) == 0;
 }
 
-/* A walk visits a directory before its contents, and has made it a real one by then. So no path
- * here leads through a symbolic link. */
-static int merge_entry(void *context, const struct tree_entry *entry, struct err *err)
+static bool link_file(int top, const struct tree_entry *entry)
 {
-    const struct merge *merge = context;
+    return linkat(entry->dir, entry->name, top, entry->path, 0) == 0;
+}
+
+static int merge_with_lower(const struct merge *merge, const struct tree_entry *entry,
+                            struct err *err)
+{
     bool is_directory = S_ISDIR(entry->stat.st_mode), is_added;
     struct stat lower;
     bool has_lower = os_fstatat(merge->top, entry->path, &lower, AT_SYMLINK_NOFOLLOW) == 0;
@@ -62,9 +65,18 @@ static int merge_entry(void *context, const struct tree_entry *entry, struct err
     if (is_directory)
         is_added = add_directory(merge->top, entry);
     else
-        is_added = os_layer_is_whiteout(&entry->stat) ||
-                   linkat(entry->dir, entry->name, merge->top, entry->path, 0) == 0;
+        is_added = os_layer_is_whiteout(&entry->stat) || link_file(merge->top, entry);
     return is_added ? ERR_NONE : err_errno(err, ERR_IO, errno, "create /%.200s", entry->path);
+}
+
+/* A walk visits a directory before its contents, and has made it a real one by then. So no path
+ * here leads through a symbolic link. Most files replace nothing, and need only one call. */
+static int merge_entry(void *context, const struct tree_entry *entry, struct err *err)
+{
+    const struct merge *merge = context;
+    bool is_file = !S_ISDIR(entry->stat.st_mode) && !os_layer_is_whiteout(&entry->stat);
+
+    return is_file && link_file(merge->top, entry) ? ERR_NONE : merge_with_lower(merge, entry, err);
 }
 
 int merge_layer(const char *layer, const char *folder, struct err *err)
