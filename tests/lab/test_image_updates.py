@@ -100,11 +100,27 @@ class Rollbacks(UpdateTest):
         self.addCleanup(self.registry.start)
         self.assertIn("the variable VERSION goes back too", self.rollback("wiki"))
         self.assertEqual((self.get("wiki"), self.sh("wiki", "echo $GREETING")), ("one", "new"))
+        for version in "two", "one":  # the last change of its settings was that rollback
+            self.rollback("wiki", "--settings")
+            self.assertEqual((self.get("wiki"), self.sh("wiki", "echo $GREETING")),
+                             (version, "new"))
         self.config("wiki", "set", "GREETING=newer")
         self.assertEqual(self.get("wiki"), "one")
         self.rollback("wiki")  # a second one undoes the first
         self.config("wiki", "set", "GREETING=newest")
         self.assertEqual(self.get("wiki"), "two")
+
+    def test_settings_go_back_past_failed_tags(self) -> None:
+        first = self.registry.push("shop:1", page("one"))
+        self.config("shop", "set", "VERSION=1")
+        self.push_services("shop", first[:-1] + "${VERSION}", first)
+        for version in 2, 3:
+            self.registry.push(f"shop:{version}", converting(version, "exit 1"))
+            self.assertNotEqual(
+                self.config("shop", "set", f"VERSION={version}", check=False).returncode, 0)
+        self.rollback("shop", "--settings")
+        self.assertEqual(self.get("shop"), "one")
+        self.assertRegex(self.config("shop").stdout, r"VERSION\W+1\b")
 
     def test_an_argument_of_a_build_and_a_rebuild(self) -> None:
         self.start_tls()

@@ -316,7 +316,9 @@ static int roll_back(const struct context *context, const json_t *repository, co
         json_decref(document);
         return ERR_NONE;
     }
-    if (prefix == NULL)
+    if (prefix == NULL && with_settings)
+        rollback_images_mark_pins(context, app, releases);
+    else if (prefix == NULL)
         rollback_images_mark_releases(context, app, releases);
     if (prefix != NULL)
         rc = releases_find(releases, app, prefix, &choice, err);

@@ -8,8 +8,7 @@
 
 #define PREFIX_MIN 4 /* as in Git */
 
-/* The index of the release that has @flag, or the number of releases. */
-static size_t find_flag(const json_t *releases, const char *flag)
+size_t releases_find_flag(const json_t *releases, const char *flag)
 {
     size_t i = 0;
 
@@ -51,9 +50,9 @@ const char *releases_find_unbuilt(const json_t *status, const char *app)
 /* Chooses the release that runs, in place of the branch's. */
 static struct release_choice choose_withdrawal(const json_t *releases)
 {
-    size_t at = find_flag(releases, "running");
+    size_t at = releases_find_flag(releases, "running");
     const json_t *running = json_array_get(releases, at);
-    const json_t *newest = json_array_get(releases, find_flag(releases, "inBranch"));
+    const json_t *newest = json_array_get(releases, releases_find_flag(releases, "inBranch"));
     struct release_choice choice = {
         .release = running, .withdraws = true, .has_same_code = has_same_code(running, newest)};
 
@@ -87,7 +86,8 @@ static const json_t *find_before_setting(const json_t *releases, size_t wanted)
 int releases_choose(const json_t *releases, const char *app, struct release_choice *choice,
                     struct err *err)
 {
-    size_t at = find_flag(releases, "running"), wanted = find_flag(releases, "inBranch");
+    size_t at = releases_find_flag(releases, "running"),
+           wanted = releases_find_flag(releases, "inBranch");
     const json_t *running = json_array_get(releases, at);
     const json_t *newest = json_array_get(releases, wanted), *unknown = NULL, *unjudged = NULL;
     bool is_held_back = wanted < at && !member_is(newest, "result", "ready");
@@ -137,13 +137,14 @@ int releases_choose(const json_t *releases, const char *app, struct release_choi
 int releases_choose_settings(const json_t *releases, const char *app, struct release_choice *choice,
                              struct err *err)
 {
-    size_t at = find_flag(releases, "inBranch");
-    const json_t *newest = json_array_get(releases, at);
+    for (size_t at = releases_find_flag(releases, "inBranch"); at + 1 < json_array_size(releases);
+         at++) {
+        const json_t *release = json_array_get(releases, at),
+                     *before = json_array_get(releases, at + 1);
 
-    if (member_true(newest, RELEASE_PINS_BY_SETTING))
-        newest = json_array_get(releases, at + 1);
-    while (has_same_code(newest, json_array_get(releases, ++at))) {
-        *choice = (struct release_choice){.release = json_array_get(releases, at)};
+        if (!has_same_code(release, before) && !member_true(release, RELEASE_PINS_BY_SETTING))
+            break;
+        *choice = (struct release_choice){.release = before};
         if (member_is(choice->release, "result", "ready"))
             return ERR_NONE;
     }
@@ -163,8 +164,8 @@ bool releases_have_push(const json_t *releases)
 
 bool releases_choose_for_setting(const json_t *releases, struct release_choice *choice)
 {
-    const json_t *running = json_array_get(releases, find_flag(releases, "running"));
-    const json_t *newest = json_array_get(releases, find_flag(releases, "inBranch"));
+    const json_t *running = json_array_get(releases, releases_find_flag(releases, "running"));
+    const json_t *newest = json_array_get(releases, releases_find_flag(releases, "inBranch"));
 
     *choice = choose_withdrawal(releases);
     choice->is_for_setting = true;

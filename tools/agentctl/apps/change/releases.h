@@ -10,7 +10,7 @@
 
 #define RELEASE_UNKNOWN "unknown" /* the result of a release of which this node has no record */
 
-/* Flags that rollback_images_mark_releases adds to a release. */
+/* Flags that rollback_images.h adds to a release. */
 #define RELEASE_OTHER_IMAGES "otherImages"      /* it has the code that runs, but other images */
 #define RELEASE_PINS_BY_SETTING "pinsBySetting" /* only a variable has changed its code */
 
@@ -24,6 +24,9 @@ struct release_choice {
     bool is_for_setting; /* a new setting follows, which is meant for the code that runs */
     bool is_removed;     /* the branch has no code of the app */
 };
+
+/* The index of the release that has @flag, or the number of releases. */
+size_t releases_find_flag(const json_t *releases, const char *flag);
 
 /* The commit of @app whose build every node waits for, and that a newer one drops; or NULL. */
 const char *releases_find_unbuilt(const json_t *status, const char *app);

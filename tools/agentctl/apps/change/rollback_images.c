@@ -339,38 +339,59 @@ int rollback_images_propose(const struct context *context, const struct rollback
 
 /* ---- the choice of a release ---- */
 
+/* A rollback repeats the source of the push that it goes back to, and a setting has none. */
+static bool keeps_source(const json_t *releases, size_t at)
+{
+    const char *source = member_string(json_array_get(releases, at), "sourceCommit");
+
+    if (source[0] == '\0')
+        return true;
+    while (++at < json_array_size(releases))
+        if (!member_is(json_array_get(releases, at), "sourceCommit", ""))
+            return member_is(json_array_get(releases, at), "sourceCommit", source);
+    return false;
+}
+
 /* A variable in a tag changes the file of pins, which is part of the app's code. */
 static void mark_pins(const struct context *context, const char *app, json_t *release,
-                      const struct commit_state *own, const json_t *before)
+                      const json_t *before)
 {
-    struct commit_state earlier;
+    const struct commit_state own = read_commit(context, member_string(release, "commit"), app);
+    const struct commit_state earlier = read_commit(context, member_string(before, "commit"), app);
 
-    if (before == NULL || !member_is(release, "sourceCommit", "") ||
-        !regenerate_is_compose(own->document, app))
-        return;
-    earlier = read_commit(context, member_string(before, "commit"), app);
-    if (earlier.desired != NULL &&
-        !regenerate_has_same_inputs(app, own->settings, earlier.settings))
+    if (earlier.desired != NULL && regenerate_is_compose(own.document, app) &&
+        !regenerate_has_same_inputs(app, own.settings, earlier.settings))
         json_object_set_new(release, RELEASE_PINS_BY_SETTING, json_true());
     free_commit(&earlier);
+    free_commit(&own);
+}
+
+void rollback_images_mark_pins(const struct context *context, const char *app,
+                               const json_t *releases)
+{
+    size_t at = releases_find_flag(releases, "inBranch");
+
+    for (; at + 1 < json_array_size(releases) && keeps_source(releases, at); at++) {
+        const json_t *before = json_array_get(releases, at + 1);
+
+        mark_pins(context, app, json_array_get(releases, at), before);
+        if (member_is(before, "result", "ready"))
+            return;
+    }
 }
 
 void rollback_images_mark_releases(const struct context *context, const char *app,
                                    const json_t *releases)
 {
-    size_t at = 0, count = json_array_size(releases);
+    size_t at = releases_find_flag(releases, "running"), count = json_array_size(releases);
     struct commit_state running;
     const char *code;
     bool is_found;
 
-    while (at < count && !member_true(json_array_get(releases, at), "running"))
-        at++;
     if (at == count)
         return;
     code = member_string(json_array_get(releases, at), "code");
     running = read_commit(context, member_string(json_array_get(releases, at), "commit"), app);
-    mark_pins(context, app, json_array_get(releases, at), &running,
-              json_array_get(releases, at + 1));
     is_found = !has_images(running.desired, app);
     for (size_t i = at + 1; i < count && !is_found; i++) {
         json_t *release = json_array_get(releases, i);

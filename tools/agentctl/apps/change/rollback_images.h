@@ -12,8 +12,12 @@
 int rollback_images_propose(const struct context *context, const struct rollback_manifest *manifest,
                             json_t **proposal, struct text *restored, struct err *err);
 
-/* Adds the flags of releases.h to the items of @releases, which are those of @app. */
+/* Adds RELEASE_OTHER_IMAGES to the items of @releases, which are those of @app. */
 void rollback_images_mark_releases(const struct context *context, const char *app,
                                    const json_t *releases);
+
+/* Adds RELEASE_PINS_BY_SETTING to the @releases that releases_choose_settings may pass. */
+void rollback_images_mark_pins(const struct context *context, const char *app,
+                               const json_t *releases);
 
 #endif
