@@ -32,7 +32,7 @@ packages_of() {
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server systemd restic \
             ntfs-3g exfatprogs exfat-fuse \
             lego pebble busybox-static nginx redis-server util-linux-extra
-        echo docker-registry podman gosu s6 wireguard-tools wireguard-go iptables python3-zeroconf unbound dbus-daemon dbus-bin
+        echo docker-registry mmdebstrap podman gosu s6 wireguard-tools wireguard-go iptables python3-zeroconf unbound dbus-daemon dbus-bin
         echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt
         ;;
     recipes) # what the catalogue's recipes name, and the clients that its test uses

@@ -122,7 +122,8 @@ touch /refused
         self.image("add", "picky", self.registry.push(
             "picky:1", images.dropping("picky").changed(check)), "--volume", "/linked/db",
             "--volume", "/not/there")
-        self.assertEqual(self.sh("picky", "ls /refused 2>&-; stat -c %a /not /not/there"), "755\n755")
+        self.assertEqual(self.sh("picky", "ls /refused 2>&-; stat -c %a /not /not/there"),
+                         "755\n755")
         self.add("picky", "first")
         both = Layer().file("data/put", "in the volume").file("etc/put", "beside it")
         self.shell("files", "picky", "put", "/", input=both.archive.decode())
