@@ -167,8 +167,9 @@ static const struct access_row rows[] = {
 
     {"describe", .right = RIGHT_VIEW,
      .usage = "NAME", .summary = "show the details of an app or a Pi"},
+    {"doctor", .selector = "--try", .right = RIGHT_ADMIN, .options = "--try --image --yes"},
     {"doctor", .right = RIGHT_VIEW,
-     .usage = "", .summary = "check this Pi and its network"},
+     .usage = "[--try]", .summary = "check this Pi, or try all that apps need"},
     {"events", .right = RIGHT_VIEW, .options = "-f -n --node", .follows = true,
      .usage = "[APP] [-f]", .summary = "list what has happened"},
     {"builds", .right = RIGHT_LOGS, .options = "--node",

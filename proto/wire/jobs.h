@@ -6,6 +6,8 @@
 #ifndef COVEY_WIRE_JOBS_H
 #define COVEY_WIRE_JOBS_H
 
+#include <stdint.h>
+
 #define JOBS_COMMAND "job-work"
 
 #define JOBS_POINTS "points"
@@ -15,8 +17,10 @@
 #define JOBS_PAGE "page"
 #define JOBS_OPENINGS "openings"
 #define JOBS_IMAGES "images"
+#define JOBS_DOCTOR "doctor"
 #define JOBS_LOGIN "login" /* a command of the ssh login, for the page. It does not run as root */
 
+#define JOBS_DOCTOR_MS INT64_C(60000)                /* after which a trial of doctor is killed */
 #define JOBS_COMMAND_OUTPUT_MAX ((size_t)128 * 1024) /* bytes that are kept of its output */
 #define JOBS_COMMAND_DATA_MIB 2 /* of a result that a view shows; more is an error */
 

@@ -380,6 +380,8 @@ static const struct route {
     {"POST", "/v1/data/promote", .handle = api_post_data},
     /* Makes or restores a restore point of an app (proto/wire/points.h). */
     {"POST", "/v1/points", .handle = api_post_points},
+    /* Starts a trial of agentctl doctor on a node, or returns its result. */
+    {"POST", "/v1/doctor", .handle = api_post_doctor},
     /* The CPU and memory use of nodes and instances. Query: node. */
     {"GET", "/v1/usage", .handle = api_get_usage},
     /* The network policy of a workload, and its refused connections. Query: name. */

@@ -165,6 +165,9 @@ void api_proxy_metrics(const struct api *api, struct exposition *e);
 api_handler api_get_events;
 /* state.c */
 api_handler api_get_files, api_get_objects, api_get_history;
+/* doctor.c: POST /v1/doctor {"node", "trial"} starts a job; with its "id", it returns the state. */
+api_handler api_post_doctor;
+api_answer api_answer_doctor;
 /* k3s.c */
 api_handler api_get_kubeconfig;
 api_handler api_get_applier;

@@ -20,7 +20,8 @@ static const struct {
                 {"builds", api_answer_builds},     {"build-log", api_answer_build_log},
                 {"run", api_answer_run},           {"one-off", api_answer_one_off},
                 {"refusals", api_answer_refusals}, {"points", api_answer_points},
-                {"devices", api_answer_devices},   {"turn", api_answer_turn}};
+                {"devices", api_answer_devices},   {"turn", api_answer_turn},
+                {"doctor", api_answer_doctor}};
 
 void api_finish_query(json_t *document, const struct err *err, wire_done *done, void *context)
 {

@@ -32,6 +32,7 @@ static const struct {
     [AGENT_JOB_PAGE] = {JOBS_PAGE, 1, 0, false},
     [AGENT_JOB_OPENINGS] = {JOBS_OPENINGS, 1, 0, true},
     [AGENT_JOB_IMAGES] = {JOBS_IMAGES, 1, 0, true},
+    [AGENT_JOB_DOCTOR] = {JOBS_DOCTOR, 1, MINUTE_MS, true},
     [AGENT_JOB_COMMAND] = {JOBS_LOGIN, AGENT_JOBS_COMMANDS_MAX, 60 * MINUTE_MS, false},
 };
 

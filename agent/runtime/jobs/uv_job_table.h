@@ -21,6 +21,7 @@ enum agent_job_kind {
     AGENT_JOB_PAGE,
     AGENT_JOB_OPENINGS,
     AGENT_JOB_IMAGES,
+    AGENT_JOB_DOCTOR,
     AGENT_JOB_COMMAND, /* of a device that has signed in to the page */
     AGENT_JOB_KINDS
 };

@@ -92,6 +92,8 @@ static void test_decisions(void **state)
         {"allow logs", true, "page --end 1a2b3c4d", "no"},
         {"", false, "doctor", "yes"},
         {"", false, "doctor --report", "no"},
+        {"", false, "doctor --try --yes", "yes"},
+        {"allow logs", true, "doctor --try", "no"},
         {"allow all push-only shop", false, "config shop set A=${secret:b/c}", "no"},
     };
 

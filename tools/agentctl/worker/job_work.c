@@ -17,6 +17,7 @@ static job_work *find_kind(const char *name)
                  {JOBS_K3S, k3s_work},
                  {JOBS_PAGE, page_work},
                  {JOBS_IMAGES, images_work},
+                 {JOBS_DOCTOR, doctor_work},
                  {JOBS_LOGIN, login_work},
                  {JOBS_OPENINGS, openings_work}};
 

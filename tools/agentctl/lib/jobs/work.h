@@ -8,7 +8,7 @@
 /* The kinds of job_work.c. Each carries out @order, and returns the exit status. */
 typedef int job_work(const struct context *context, const char *id, json_t *order);
 job_work points_work, offsite_work, offsite_backup_work, k3s_work, page_work, openings_work;
-job_work login_work, images_work;
+job_work login_work, images_work, doctor_work;
 
 /* Adds the object @members, which it releases, to the job's result. */
 void job_report_result(json_t *members);

@@ -13,12 +13,12 @@
 #include "tools/agentctl/data/choose.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/login/os_login.h"
-#include "tools/agentctl/status/doctor/os_doctor.h"
+#include "tools/agentctl/status/doctor/trials.h"
 
 #define FOLDER_MAX 512
 #define STATE_DIR "/var/lib/covey"
 
-static json_t *finding_json(const char *name, const struct doctor_finding *f)
+json_t *doctor_item(const char *name, const struct doctor_finding *f)
 {
     return json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", name, "result",
                      doctor_result_name(f->result), "cause", f->cause, "evidence", f->evidence,
@@ -33,7 +33,7 @@ static void add(json_t *items, const char *name, enum doctor_result result, cons
     snprintf(f.cause, sizeof f.cause, "%s", cause);
     snprintf(f.evidence, sizeof f.evidence, "%s", evidence);
     snprintf(f.fix, sizeof f.fix, "%s", fix);
-    json_array_append_new(items, finding_json(name, &f));
+    json_array_append_new(items, doctor_item(name, &f));
 }
 
 /* Hosts that are no members and have our addresses. */
@@ -282,7 +282,8 @@ static json_t *look_at_agent(const struct context *context, json_t *items)
     look_at_members(items, status);
     look_for_foreign(items, status);
     look_at_isolation(items, status);
-    if (is_in_cluster(status))
+    /* What is open in a home does not belong in a public report. */
+    if (is_in_cluster(status) && !option_given(context, "--try"))
         look_for_open(context, items);
     return status;
 }
@@ -365,10 +366,10 @@ static void run_check(json_t *items, const struct doctor_check *check,
     struct doctor_finding finding = {.result = DOCTOR_OK};
 
     check->look(where, &finding);
-    json_array_append_new(items, finding_json(check->name, &finding));
+    json_array_append_new(items, doctor_item(check->name, &finding));
 }
 
-static void look_at_machine(json_t *items, const json_t *status)
+void doctor_look_at_machine(json_t *items, const json_t *status, bool with_trials)
 {
     const char *root = getenv("COVEY_DOCTOR_ROOT"); /* of /proc and /sys, in tests */
     /* The K3s document's line for this node. */
@@ -387,6 +388,8 @@ static void look_at_machine(json_t *items, const json_t *status)
 
     snprintf(proc, sizeof proc, "%s/proc", root != NULL ? root : "");
     snprintf(sys, sizeof sys, "%s/sys", root != NULL ? root : "");
+    for (size_t i = 0; with_trials && doctor_trials[i].name != NULL; i++)
+        run_check(items, &doctor_trials[i], &where);
     for (const struct doctor_check *check = doctor_checks; check->name != NULL; check++)
         if (status != NULL && !is_in_cluster(status) && strcmp(check->name, "fence") == 0)
             add(items, check->name, DOCTOR_SKIPPED, "", "this node is not in a cluster yet", "");
@@ -409,17 +412,28 @@ static enum table_color color_of(const char *result)
                                             : TABLE_PLAIN;
 }
 
+/* Such as "kernel on pi2". */
+static const char *format_check(const json_t *item, char label[DOCTOR_TEXT_MAX])
+{
+    const char *node = member_string(item, "node");
+
+    snprintf(label, DOCTOR_TEXT_MAX, "%s%s%s", member_string(item, "name"),
+             node[0] != '\0' ? " on " : "", node);
+    return label;
+}
+
 static void print_findings(const struct context *context, const json_t *items)
 {
     static const char *const columns[] = {"CHECK", "RESULT", "WHAT WAS SEEN", NULL};
     struct table *table = table_new(context, columns);
+    char label[DOCTOR_TEXT_MAX];
     const json_t *item;
     size_t i;
 
     json_array_foreach(items, i, item)
     {
         const char *result = member_string(item, "result");
-        table_cell(table, TABLE_PLAIN, "%s", member_string(item, "name"));
+        table_cell(table, TABLE_PLAIN, "%s", format_check(item, label));
         table_cell(table, color_of(result), "%s", result);
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "evidence"));
     }
@@ -430,7 +444,7 @@ static void print_findings(const struct context *context, const json_t *items)
 
         if (cause[0] == '\0')
             continue;
-        printf("\n%s: %s.\n", member_string(item, "name"), cause);
+        printf("\n%s: %s.\n", format_check(item, label), cause);
         if (!member_is(item, "evidence", cause))
             printf("  seen: %s\n", member_string(item, "evidence"));
         printf("  fix:  %s\n", member_string(item, "fix"));
@@ -450,34 +464,76 @@ static bool all_good(const json_t *items)
     return true;
 }
 
+/* The fences keep the table's columns in an issue. */
+static void print_trials(const struct context *context, const json_t *items)
+{
+    size_t counts[DOCTOR_NOTE + 1] = {0}, i;
+    const json_t *item;
+
+    json_array_foreach(items, i, item)
+    {
+        for (enum doctor_result result = DOCTOR_OK; result <= DOCTOR_NOTE; result++)
+            counts[result] += member_is(item, "result", doctor_result_name(result)) &&
+                              !member_is(item, "cause", "");
+    }
+    puts("```");
+    print_findings(context, items);
+    printf("\nFailed: %zu. Warnings: %zu. Not tried: %zu.\n```\n", counts[DOCTOR_BAD],
+           counts[DOCTOR_WARNING], counts[DOCTOR_SKIPPED]);
+    puts("You can paste this report into an issue. It names your Pis, apps and private IPs.");
+}
+
+static void print_items(const struct context *context, json_t *items, bool good)
+{
+    if (context->json) {
+        print_document(context, "Doctor", json_pack("{s:b, s:O}", "good", good, "items", items));
+    } else if (!context->quiet && option_given(context, "--try")) {
+        print_trials(context, items);
+    } else if (!context->quiet) {
+        print_findings(context, items);
+        puts("\nTo try an image, the kernels, the cards and a move of the address: doctor --try");
+    }
+}
+
 static int cmd_doctor(const struct context *context, int argc, char **argv)
 {
+    bool tries = option_given(context, "--try");
+    bool reports = option_given(context, "--report") || option_given(context, "--power-cut");
     json_t *items, *status;
-    bool answers, good;
+    int exit_status;
 
     (void)argv;
-    if (option_given(context, "--report") || option_given(context, "--power-cut"))
+    if (tries && reports)
+        return usage("doctor", "takes either --try or --report");
+    if (!tries && (option_given(context, "--image") || option_given(context, "--yes")))
+        return usage("doctor", "takes --image and --yes only with --try");
+    if (reports)
         return others_report(context);
     if (argc > 0)
         return usage("doctor", "checks this machine, and takes no argument except --report");
     items = json_array();
     status = look_at_agent(context, items);
-    answers = status != NULL;
     look_for_backup(items, status);
     if (is_in_cluster(status))
         look_at_k3s_copies(context, items);
-    look_at_machine(items, status);
-    good = all_good(items);
-    if (context->json)
-        print_document(context, "Doctor", json_pack("{s:b, s:O}", "good", good, "items", items));
-    else if (!context->quiet)
-        print_findings(context, items);
+    if (tries)
+        trials_run(context, status, items);
+    else
+        doctor_look_at_machine(items, status, false);
+    exit_status = status == NULL ? 4 : all_good(items) ? 0 : 3;
+    if (!tries || trials_clean(items))
+        print_items(context, items, all_good(items));
+    else
+        exit_status = fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     json_decref(status);
     json_decref(items);
-    return !answers ? 4 : good ? 0 : 3;
+    return exit_status;
 }
 
 static const struct command_option doctor_options[] = {
+    {"--try", .help = "also try an image, the kernels, the cards and a move of the address"},
+    {"--image", "IMAGE", .help = "try this image, which needs sh; default: busybox"},
+    {"--yes", .help = "move the address without asking, although apps run"},
     {"--report", .help = "also measure the hardware, and write a report"},
     {"--power-cut", .help = "measure a failover after a power cut; implies --report"},
     {0},
@@ -485,17 +541,22 @@ static const struct command_option doctor_options[] = {
 
 const struct command doctor_command = {
     .name = "doctor",
-    .arguments = "[--report [--power-cut] [FILE]]",
+    .arguments = "[--try | --report [--power-cut] [FILE]]",
     .summary = "check this machine and its cluster for problems, and suggest fixes",
     .help = "Checks WiFi, ARP settings, the nftables rules (fence), clock, control groups,\n"
             "disk and voltage, and lists the agent's findings. Some checks require root.\n"
             "Exit status: 0 all is good or there are only notes, 3 a problem was found, 4 no\n"
             "agent answers (the machine is still checked).\n\n"
+            "--try checks every Pi as root, writes 33 MiB to each card, moves the virtual IP\n"
+            "there and back, and runs an image as the app doctor-trial, in two commits. If\n"
+            "apps run, it asks before the move. It prints a report to paste into an issue,\n"
+            "and exits with 3 also if something was not tried.\n\n"
             "--report also measures the hardware (WiFi, broadcasts, the SD card) and writes\n"
             "one file without secrets that you can share. --power-cut first asks you to\n"
             "unplug another Pi, and measures the time until its virtual IP answers again.\n"
             "It exits with 3 unless the virtual IP has failed over.\n",
     .examples = "  sudo agentctl doctor\n"
+                "  agentctl doctor --try\n"
                 "  sudo agentctl doctor --report\n"
                 "  agentctl -o json doctor | jq '.items[] | select(.result == \"bad\")'\n",
     .options = doctor_options,

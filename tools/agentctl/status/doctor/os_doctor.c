@@ -234,6 +234,13 @@ static void supply_voltage(const struct doctor_where *where, struct doctor_findi
     doctor_fix(f, "use the official power supply and a short, thick cable");
 }
 
+const struct doctor_check doctor_trials[] = {
+    {"machine", doctor_machine},
+    {"kernel", doctor_kernel},
+    {"card-speed", doctor_card_speed},
+    {NULL, NULL},
+};
+
 const struct doctor_check doctor_checks[] = {
     {"interface", doctor_interface},
     {"power-save", doctor_power_save},

@@ -43,6 +43,8 @@ struct doctor_check {
 
 /* Ends with a check without a name. */
 extern const struct doctor_check doctor_checks[];
+/* These need root, and take seconds. */
+extern const struct doctor_check doctor_trials[];
 /* Of a node that shall run k3s. */
 extern const struct doctor_check doctor_k3s_checks[];
 /* For any node that has k3s, also one without a K3s document. */

@@ -29,4 +29,9 @@ void doctor_rp_filter(const struct doctor_where *where, struct doctor_finding *f
 void doctor_fence(const struct doctor_where *where, struct doctor_finding *f);
 void doctor_proxy(const struct doctor_where *where, struct doctor_finding *f);
 
+/* os_doctor_kernel.c, os_doctor_card.c */
+void doctor_machine(const struct doctor_where *where, struct doctor_finding *f);
+void doctor_kernel(const struct doctor_where *where, struct doctor_finding *f);
+void doctor_card_speed(const struct doctor_where *where, struct doctor_finding *f);
+
 #endif
