@@ -82,6 +82,10 @@ class Trials(ImageTest):
         self.check(items, "fence on pi2", "ok")
         self.check_nothing_is_left(before)
 
+    def test_an_option_is_no_image(self) -> None:
+        done = self.shell("doctor", "--try", "--image=--json", check=False, input="")
+        self.assertIn("needs the name of an image", done.stderr)
+
     def test_no_registry(self) -> None:
         head = self.in_cluster("rev-parse", "main")
         self.check(self.doctor(self.unserved), "image", "bad", "--image")

@@ -507,6 +507,9 @@ static int cmd_doctor(const struct context *context, int argc, char **argv)
         return usage("doctor", "takes either --try or --report");
     if (!tries && (option_given(context, "--image") || option_given(context, "--yes")))
         return usage("doctor", "takes --image and --yes only with --try");
+    /* It becomes an argument of another command, where it must not count as an option. */
+    if (option_given(context, "--image") && option_value(context, "--image")[0] == '-')
+        return usage("doctor", "needs the name of an image after --image");
     if (reports)
         return others_report(context);
     if (argc > 0)
