@@ -24,7 +24,11 @@ PHRASE = re.compile(r"[a-z]{2},? [a-z]{2}|^[a-z]+: $")  # a single word is a pro
 ALLOWED = {
     # The output of other programs.
     "agent/network/certificates/helper/": {"retry after "},
-    "agent/supervisor/image/os_buildah.c": {'Error: building at STEP "', "while running runtime: "},
+    "agent/supervisor/image/os_buildah.c": {
+        'Error: building at STEP "',
+        "Error: committing container for step ",
+        "while running runtime: ",
+    },
     "agent/data/copy/transfer/os_rsync.c": {"quota exceeded"},
     "agent/deploy/git/": {"Host key verification failed"},
     "agent/k3s/client/": {" is invalid: ", "field not declared in schema", "field is immutable"},
