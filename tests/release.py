@@ -69,7 +69,9 @@ def main() -> int:
 
     def has_passed(name: str, *, ever: bool = False) -> bool:
         result = read_results(record).get(name)
-        return result is not None and result.verdict == "passed" and (ever or result.sources == sources)
+        if result is None or result.verdict != "passed":
+            return False
+        return ever or result.sources == sources
 
     for name in sorted(tests, key=lambda name: has_passed(name, ever=True)):
         if not has_passed(name) and time.monotonic() < end:

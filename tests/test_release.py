@@ -8,7 +8,8 @@ from pathlib import Path
 
 TESTS = """
 foreach(name build first second)
-  add_test(${name} sh -c "echo ${name} >> ran; cat ${name}.says 2>/dev/null; ! test -e ${name}.fails")
+  add_test(${name} sh -c
+           "echo ${name} >> ran; cat ${name}.says 2>/dev/null; ! test -e ${name}.fails")
 endforeach()
 set_tests_properties(first second PROPERTIES LABELS release FIXTURES_REQUIRED packages)
 set_tests_properties(build PROPERTIES FIXTURES_SETUP packages)

@@ -195,7 +195,8 @@ class PageActions(PhoneTest):
             self.assertIn("edits only", self.finish())
         saved = self.flock.folder / "downloads"
         saved.mkdir(mode=0o777)
-        self.page.send("Page.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(saved)})
+        self.page.send("Page.setDownloadBehavior",
+                       {"behavior": "allow", "downloadPath": str(saved)})
         self.page.evaluate("document.querySelector('[data-action=download] button').click()")
         eventually((saved / "up.bin").exists, lambda: f"downloads: {list(saved.iterdir())}")
         self.assertEqual((saved / "up.bin").read_bytes(), binary)

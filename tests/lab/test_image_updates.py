@@ -349,7 +349,8 @@ class Newer(UpdateTest):
         self.assertEqual((self.get("one"), self.get("two")), ("moved", "scheduled"))
         eventually(lambda: all(name in self.shell("alerts", check=False).stdout
                                for name in ("ImageUpdated", "ImageNotUpdated")), "no alerts")
-        self.assertNotRegex(self.shell("alerts", check=False).stdout, r"\.\.|To take it.*To take it")
+        self.assertNotRegex(self.shell("alerts", check=False).stdout,
+                            r"\.\.|To take it.*To take it")
         self.assertIn("only by your command", self.image("schedule", "off"))
         self.assertIn("its last change has failed", self.image("update", "--all", succeeds=False))
 

@@ -36,7 +36,7 @@ class Releases(AppTest):
         builds = self.builds()
         self.assertTrue(builds)
 
-        self.assertIn("keeps running", self.shell("rollback", "shop", pi="pi2").stderr)
+        self.assertIn("stays in place", self.shell("rollback", "shop", pi="pi2").stderr)
         self.expect("shop", "/MODE", "v2 new")
         self.shell("rollback", "shop")
         self.expect("shop", "/MODE", "v1 old")
@@ -220,7 +220,7 @@ class Releases(AppTest):
         expected = ["failed", "failed", "ready*", "ready"]
         eventually(lambda: self.results(self.pi1, "both") == expected,
                    lambda: self.results(self.pi1, "both"))
-        self.assertIn("keeps running", self.shell("rollback", "both").stderr)
+        self.assertIn("stays in place", self.shell("rollback", "both").stderr)
         self.expect("both", "/X", "v2 None")
 
     def test_a_hanging_build_delays_no_other_and_can_be_taken_back(self) -> None:
