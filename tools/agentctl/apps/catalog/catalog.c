@@ -44,7 +44,7 @@ static bool is_entry_file(const struct embedded_file *file)
 /* The folder of the entry @file, if that has other files too; otherwise NULL. */
 static const char *find_app_folder(struct catalog *catalog, const struct embedded_file *file)
 {
-    size_t length = strlen(file->name) - strlen(ENTRY_FILE) + 1;
+    size_t length = (size_t)(strrchr(file->name, '/') - file->name) + 1; /* with that slash */
 
     for (int i = 0; i < catalog_file_count; i++) {
         const char *folder;
