@@ -227,7 +227,7 @@ class ReleaseStep(CardTest):
 
 class Move(CardTest):
     def test_the_stop_ends_when_the_data_has_left(self):
-        pi = self.deploy(1, "backup: null")
+        pi = self.deploy(1, "backup: {suspend: true}")
         other = self.flock.other(pi)
         # So a small file stops the app, and the other card has room for that.
         flock.run("fallocate", "-l", str(shutil.disk_usage(pi.state).free - 80 * MIB),
