@@ -25,7 +25,7 @@ endforeach()
 install(FILES provisioning/systemd/mount.d/covey.conf DESTINATION lib/systemd/system/mount.d)
 install(FILES provisioning/sysusers.d/covey.conf DESTINATION lib/sysusers.d)
 install(DIRECTORY provisioning/catalog provisioning/schemas provisioning/toolchains
-        DESTINATION ${data} USE_SOURCE_PERMISSIONS)
+        DESTINATION ${data} USE_SOURCE_PERMISSIONS PATTERN .shellcheckrc EXCLUDE)
 install(FILES provisioning/agent.yaml DESTINATION ${data})
 install(FILES provisioning/man/agentctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES provisioning/man/agentd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

@@ -314,7 +314,7 @@ describe_unloaded() {
 }
 
 check() {
-    # shellcheck source=provisioning/catalog/postgres/files/session.sh
+    # shellcheck source=provisioning/example/apps/postgres/files/session.sh
     . "$CONFIG_DIR/session.sh"
     export PGOPTIONS="$neutral_options"
     if has_server && [ -e "$folder/server/too-new" ]; then fail "$(cat "$folder/server/too-new")"; fi

@@ -38,7 +38,7 @@ work=$HOME/import/$app
 is_shared=false
 case $app in @*) app=${app#@} name=$SHARED_DATABASE work=$HOME/import/.shared is_shared=true ;; esac
 
-# shellcheck source=provisioning/catalog/postgres/files/session.sh
+# shellcheck source=provisioning/example/apps/postgres/files/session.sh
 . "$CONFIG_DIR/session.sh"
 
 as_superuser() { # COMMAND...

@@ -5,7 +5,7 @@
 # the settings of the app's role, and whether the schema public exists.
 set -euo pipefail
 bin=$1 database=$2
-# shellcheck source=provisioning/catalog/postgres/files/session.sh
+# shellcheck source=provisioning/example/apps/postgres/files/session.sh
 . "${0%/*}/session.sh"
 export PGOPTIONS=$neutral_options
 

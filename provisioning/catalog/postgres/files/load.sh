@@ -13,7 +13,7 @@ shopt -s inherit_errexit
 bin=$1 mode=$2 dump=$3 owner=${5:-}
 printf -v database %b "${4//%/\\x}"
 files=${0%/*}
-# shellcheck source=provisioning/catalog/postgres/files/session.sh
+# shellcheck source=provisioning/example/apps/postgres/files/session.sh
 . "$files/session.sh"
 # No commit needs to wait for the card or a standby, because nothing uses the database before a later one.
 export PGOPTIONS="$neutral_options -c synchronous_commit=off" PGCLIENTENCODING=UTF8 LC_ALL=C
