@@ -136,11 +136,15 @@ static int take_socket(struct agent_job *job)
     return socket;
 }
 
-static enum http_outcome judge_download(void *context, struct http_request *request)
+/* The one that @request has started, or NULL. */
+static struct agent_job *find_own_job(const struct api *api, struct http_request *request)
 {
-    const struct api *api = context;
-    const struct agent_job *job =
-        job_table_find(api->site.jobs, AGENT_JOB_COMMAND, uv_http_job_id(request));
+    return job_table_find(api->site.jobs, AGENT_JOB_COMMAND, uv_http_job_id(request));
+}
+
+static enum http_outcome judge_download(void *api, struct http_request *request)
+{
+    const struct agent_job *job = find_own_job(api, request);
 
     if (agent_job_is_running(job))
         return HTTP_PENDING;
@@ -173,8 +177,7 @@ static void reply_download(struct api *api, struct http_request *request, struct
 /* A download is answered with its first byte, so that an earlier failure gets its usual view. */
 void site_continue_task(struct api *api, struct http_request *request)
 {
-    struct agent_job *job =
-        job_table_find(api->site.jobs, AGENT_JOB_COMMAND, uv_http_job_id(request));
+    struct agent_job *job = find_own_job(api, request);
     bool is_download = job != NULL && describe_task(job).action->result == ACTION_DOWNLOAD;
     char path[sizeof PAGE_TASK_PATH + NODE_ID_TEXT], first;
     bool has_begun = is_download && recv(job->socket, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 1;

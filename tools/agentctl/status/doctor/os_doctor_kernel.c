@@ -99,7 +99,7 @@ static int try_veth(struct err *err)
 static const struct feature {
     const char *name, *needed_by;
     int (*try)(struct err *err);
-    const char *rules; /* in place of .try: the kernel checks them, and puts none in force */
+    const char *rules; /* in place of .try: the kernel checks them, and applies none */
 } features[] = {
     {"Linux " OLDEST_KERNEL, "images", .try = try_version},
     {"user namespaces", "images", .try = try_user_namespace},
