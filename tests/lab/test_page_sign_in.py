@@ -221,6 +221,10 @@ class SignIn(PageTest):
         disk.mkdir()
         run("mount", "-t", "tmpfs", "tmpfs", disk)
         self.addCleanup(run, "umount", "--lazy", disk)
+        if self.flock.owner() is not self.pi1:  # only the Pi with the cluster key can do this
+            self.assertIn("Run this on pi1", device.act("add-offsite", destination=str(disk))[1])
+            self.flock.must(self.pi1, "vip", "move", self.address, "pi1")
+            eventually(lambda: "seen from <b>pi1</b>" in device.ask("/").body, self.pi1.headline)
         state, said = device.act("add-offsite", destination=str(disk), key="")
         self.assertEqual(state, "ok", said)
         self.assertIn("restic", said)
