@@ -53,13 +53,6 @@ class Cluster(store_lab.StoreTest, PageTest):
     make = PageTest.make  # without the small cards of the images' tests
     numbers = itertools.count(1)  # for changes that must be new
 
-    @classmethod
-    def set_up_cluster(cls) -> None:
-        super().set_up_cluster()
-        # Commands such as doctor and store add use the network, which must be that of their Pi.
-        enter = f"exec nsenter --net=/run/netns/{cls.flock.prefix}-$pi -- "
-        cls.ssh.write_text(cls.ssh.read_text().replace("exec ", enter))
-
     def begin(self) -> None:
         entry = store_lab.ENTRY.format(image=self.notes_image, more="")
         self.flock.write({f"Apps/Diary{n}/docker-compose.yml": entry.replace("diary", f"diary{n}")

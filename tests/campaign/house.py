@@ -25,9 +25,6 @@ SHUTDOWN_S = 300  # as in covey-shutdown.service
 CLONE_NEWNS = 0x20000
 HAS_SLOW_CARDS = card_lab.BLKIO.exists()
 AGE = re.compile(r"\d+ (s|min)\b")
-ON_PI = """#!/bin/sh
-exec nsenter --net=/run/netns/{prefix}-"${{1#covey@}}" sh {folder}/sshd "$@"
-"""
 WITH_BOOT_ID = 'mount --bind "$0" /proc/sys/kernel/random/boot_id; exec "$@"'
 IN_GROUP = 'echo $$ >"$0/cgroup.procs"; exec "$@"'
 
@@ -102,9 +99,8 @@ class House(card_lab.Flock):
         super().__init__()
         self.diary = self.folder / "diary.log"
         self.ssh = self.folder / "ssh"
-        (self.folder / "sshd").write_text(app_lab.SSH.format(
-            folder=self.folder, programs=flock.programs, run=self.run_folder))
-        self.ssh.write_text(ON_PI.format(prefix=self.prefix, folder=self.folder))
+        self.ssh.write_text(app_lab.SSH.format(
+            folder=self.folder, programs=flock.programs, run=self.run_folder, prefix=self.prefix))
         self.ssh.chmod(0o755)
         os.environ.update(GIT_SSH=str(self.ssh), GIT_SSH_VARIANT="simple",
                           GIT_CONFIG_GLOBAL="/dev/null")

@@ -21,13 +21,15 @@ from https_lab import fetch_ca
 from test_secret import Flock
 
 # What sshd does for the user covey. FORCED is the command of a key in authorized_keys.
+# Commands such as doctor and store add use the network, which must be that of their Pi.
 SSH = """#!/bin/sh
 pi=${{1#covey@}}
 pi=${{pi%.local}}
 shift
 cd {folder}/$pi/state
 export SSH_ORIGINAL_COMMAND="$*"
-exec {programs}/agentctl --socket {run}/$pi/agent.sock shell -- "${{FORCED:-$*}}"
+exec nsenter --net=/run/netns/{prefix}-$pi -- \\
+    {programs}/agentctl --socket {run}/$pi/agent.sock shell -- "${{FORCED:-$*}}"
 """
 # It answers /NAME with its version and that variable. It has no page at /, as many APIs have not.
 SERVER = """import http.server, os
@@ -57,7 +59,7 @@ class AppTest(flock.FlockTest):
     def set_up_cluster(cls) -> None:
         cls.ssh = cls.flock.folder / "ssh"
         cls.ssh.write_text(SSH.format(folder=cls.flock.folder, programs=flock.programs,
-                                      run=cls.flock.run_folder))
+                                      run=cls.flock.run_folder, prefix=cls.flock.prefix))
         cls.ssh.chmod(0o755)
         os.environ.update(GIT_SSH=str(cls.ssh), GIT_SSH_VARIANT="simple")
         os.environ.pop("GIT_SSH_COMMAND", None)

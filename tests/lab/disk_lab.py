@@ -130,8 +130,8 @@ class DiskTest(image_lab.ImageTest):
     @classmethod
     def set_up_cluster(cls) -> None:
         super().set_up_cluster()
-        enter = "exec nsenter --mount=/proc/$(cat ../holder)/ns/mnt --wdns=$PWD "
-        cls.ssh.write_text(cls.ssh.read_text().replace("exec ", enter))
+        enter = "nsenter --mount=/proc/$(cat ../holder)/ns/mnt --wdns=$PWD "
+        cls.ssh.write_text(cls.ssh.read_text().replace("nsenter ", enter))
 
     def say(self, *words: str, pi: str = "pi1", succeeds: bool = True) -> str:
         done = self.shell(*words, pi=pi, check=False, input="")
