@@ -1,42 +1,38 @@
 # shellcheck shell=bash
 # A fresh Debian that systemd boots in a container, for tests of packages. Sourced by bash.
 
-# machine_package RELEASE: the newest covey package for this machine; made if there is none.
+# machine_package FOLDER RELEASE: prints the package covey for this machine and that Debian.
 machine_package() {
-    local root found
-    root=$(dirname "$(dirname "$(dirname "$(realpath "${BASH_SOURCE[0]}")")")")
-    "$root/provisioning/packages.sh" containers >&2
-    for _ in 1 2; do
-        found=$(find "$root/build/packages" -name "covey_*~deb${1}u1_$(dpkg --print-architecture).deb" \
-            -printf '%T@ %p\n' 2>/dev/null | sort -n | tail -n 1 | cut -d ' ' -f 2-)
-        [[ -z $found ]] || break
-        "$root/provisioning/package.sh" --release "$1" >&2
-    done
-    echo "$found"
+    compgen -G "$(realpath "$1")/covey_*~deb${2}u1_$(dpkg --print-architecture).deb" || {
+        echo "$1 has no package for Debian $2: tests/run.sh package.build.$2 makes one" >&2
+        return 1
+    }
 }
 
-# machine_released RELEASE: prints the folder of what "cmake --install" of the release before installs,
-# built once from this repository's history, in the Debian of package.sh.
+# machine_released RELEASE: prints the package covey of the previous release. RELEASE must be this
+# machine's Debian. It is built once from the history, and kept outside of the checkout.
 machine_released() {
-    local root debian commit=b555b41
+    local root commit=36ec00ab source
+    local folder=${XDG_CACHE_HOME:-~/.cache}/covey/packages-$commit-debian$1
     root=$(dirname "$(dirname "$(dirname "$(realpath "${BASH_SOURCE[0]}")")")")
-    debian=$root/build/chroot/$1-$(dpkg --print-architecture)
-    [[ -e $debian ]] || "$root/provisioning/package.sh" --release "$1" >&2 || return
-    if [[ ! -e $debian/opt/$commit/tree ]]; then
-        mkdir -p "$debian/opt/$commit"
-        git -C "$root" -c safe.directory='*' archive "$commit" | tar -x -C "$debian/opt/$commit" || {
+    if ! compgen -G "$folder/covey_*.deb" >/dev/null; then
+        source=$folder/source
+        rm -rf "$source"
+        mkdir -p "$source"
+        git -C "$root" -c safe.directory='*' archive "$commit" | tar -x -C "$source" || {
             echo "release $commit is built from the history: run this in a full clone (git fetch --unshallow)" >&2
             return 1
         }
-        env -i PATH=/usr/bin:/bin "$(command -v chroot)" "$debian" sh -ec "cd /opt/$commit
-            cmake --preset release -DBUILD_TESTING=OFF; cmake --build --preset release
-            DESTDIR=\$PWD/tree.new cmake --install build/release --strip; mv tree.new tree" \
-            >"$debian/opt/$commit.log" 2>&1 || {
-            echo "release $commit cannot be built: $debian/opt/$commit.log" >&2
+        # It only has to be upgraded, so it is not optimized.
+        (cd "$source" && cmake --preset release -DBUILD_TESTING=OFF -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O0 &&
+            cmake --build --preset release &&
+            provisioning/package.sh --compiled build/release --output "$folder") >"$folder/log" 2>&1 || {
+            echo "release $commit cannot be built: see $folder/log" >&2
             return 1
         }
+        rm -rf "$source"
     fi
-    echo "$debian/opt/$commit/tree"
+    machine_package "$folder" "$1"
 }
 
 # machine_make RELEASE PACKAGE: prints the folder of a Debian without covey, but with all that it

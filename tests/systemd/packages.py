@@ -20,7 +20,7 @@ import polling  # tests/lib/polling.py, which is copied beside this file
 WAIT_S = 20
 HERE = Path("/opt/check")
 PACKAGE = next(HERE.glob("covey_*.deb"))
-RELEASED = HERE / "released"  # what "cmake --install" of the release before installs
+RELEASED = HERE / "released.deb"  # the package of the previous release
 CONFIG = Path("/etc/covey/agent.yaml")
 STATE = Path("/var/lib/covey")
 KEY = Path("/var/tmp/key")
@@ -122,16 +122,10 @@ def push(to: str = "covey@127.0.0.1:flock.git") -> None:
         env={**os.environ, "GIT_SSH_COMMAND": SSH})
 
 
-def repack(package: Path, version: str, folder: Path, files: Path | None = None) -> Path:
-    """Under another version, where {} is its own; with files, those in the place of its own."""
+def repack(package: Path, version: str, folder: Path) -> Path:
+    """Under another version, where {} is its own."""
     tree = Path("/var/tmp/tree")
     run("dpkg-deb", "-R", package, tree)
-    if files:
-        for name in ("etc", "lib", "usr"):
-            shutil.rmtree(tree / name, ignore_errors=True)
-        for name in ("conffiles", "md5sums"):
-            (tree / "DEBIAN" / name).unlink()
-        run("cp", "-a", files / "usr", tree)
     control = tree / "DEBIAN/control"
     control.write_text(re.sub("(?m)(?<=^Version: ).*", lambda own: version.format(own[0]),
                               control.read_text()))
@@ -233,24 +227,6 @@ class Packages(unittest.TestCase):
         self.assertEqual(lines, list(range(1, len(lines) + 1)))
         self.assertEqual(CONFIG.read_text(), mine)
         self.assertEqual(run("dpkg", "--verify", "covey").stdout, "")
-
-    def upgrade_the_release(self, by: str) -> None:
-        """It runs, with its own agent.yaml and in no flock; its witness stays of that release."""
-        self.assertEqual(agent_program().read_bytes(),
-                         (RELEASED / "usr/libexec/covey/agentd").read_bytes())
-        ctl("init")
-        witness = start_witness()
-        self.addCleanup(witness.wait, WAIT_S)
-        self.addCleanup(witness.terminate)
-        push(str(STATE / "flock.git"))
-        eventually(lambda: ticker().get("state") == "ready" and has_address(), journal)
-        with self.untouched(by):
-            said = install(PACKAGE)
-        self.assertIn("no workload was touched", said)
-        figures[f"without supervision, {by}, ms"] = int(re.search(r"(\d+) ms without", said)[1])
-        push(str(STATE / "flock.git"))
-        head = run("git", "-C", WORK, "rev-parse", "HEAD").stdout.strip()
-        ctl("--timeout", str(WAIT_S), "wait", "members=2", f"commit={head}")
 
     def test_1_installed(self) -> None:
         """agentd runs, in no flock, and nobody else can reach it."""
@@ -398,23 +374,28 @@ class Packages(unittest.TestCase):
         push()
         started_with("[servicelb, traefik]")
 
-    def test_8_from_the_release_before(self) -> None:
-        """Its files, with the scripts of today's package."""
+    def test_8_from_the_previous_release(self) -> None:
+        """Its witness stays of that release."""
+        by = "from the previous release"
         (WORK / "apps/x/k3s.yaml").unlink(missing_ok=True)
         run("apt-get", "purge", "-y", "covey")
-        run("cp", "-a", RELEASED / "etc/covey", "/etc")
-        install(repack(PACKAGE, "0.0.1", Path("/var/tmp"), RELEASED))
-        self.upgrade_the_release("from the release's package")
+        install(RELEASED)
+        eventually(lambda: ctl("status", check=False).returncode == 3, journal)
+        ctl("init")
+        witness = start_witness()
+        self.addCleanup(witness.wait, WAIT_S)
+        self.addCleanup(witness.terminate)
+        push(str(STATE / "flock.git"))
+        eventually(lambda: ticker().get("state") == "ready" and has_address(), journal)
+        with self.untouched(by):
+            said = install(PACKAGE)
+        self.assertIn("no workload was touched", said)
+        figures[f"without supervision, {by}, ms"] = int(re.search(r"(\d+) ms without", said)[1])
+        push(str(STATE / "flock.git"))
+        head = run("git", "-C", WORK, "rev-parse", "HEAD").stdout.strip()
+        ctl("--timeout", str(WAIT_S), "wait", "members=2", f"commit={head}")
 
-    def test_9_from_the_release_without_a_package(self) -> None:
-        """As its README had it installed: dpkg knows none of its files."""
-        run("apt-get", "purge", "-y", "covey")
-        run("cp", "-a", RELEASED / "etc", RELEASED / "usr", "/")
-        run("systemctl", "daemon-reload")
-        run("systemctl", "enable", "--now", "agentd")
-        self.upgrade_the_release("from the release without a package")
-
-    def test_9b_network_manager(self) -> None:
+    def test_9_network_manager(self) -> None:
         """It keeps power save off, and the address that setup.sh sets, with router and resolver."""
         run("dpkg", "-i", *(HERE / "network-manager").glob("*.deb"))
         run("systemctl", "start", "NetworkManager")
