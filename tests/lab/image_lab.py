@@ -7,6 +7,7 @@ import http.server
 import json
 import socket
 import subprocess
+import tempfile
 import threading
 import time
 import urllib.parse
@@ -46,6 +47,23 @@ TOKEN_SETTINGS = """auth:
 """
 
 Handler = http.server.BaseHTTPRequestHandler
+
+
+def list_folders(state: Path, result: str) -> list[Path]:
+    """The lower folders of an image's overlay, the topmost first."""
+    names = state / "builds/images" / result / "layers"
+    return [state / "builds/results" / result,
+            *(state / "builds/shared" / name
+              for name in reversed(names.read_text().split() if names.exists() else []))]
+
+
+def copy_image(state: Path, result: str, parent: Path) -> Path:
+    """Returns a new folder in @parent with the files that the kernel shows of an image."""
+    copy = Path(tempfile.mkdtemp(dir=parent))
+    lower = ":".join(map(str, [*list_folders(state, result), copy]))
+    run("unshare", "--mount", "sh", "-ec",
+        'mount -t overlay -o "lowerdir=$0" none /mnt; cp -a /mnt "$1.files"', lower, copy)
+    return Path(f"{copy}.files")
 
 
 def compute_digest(data: bytes) -> str:

@@ -6,6 +6,7 @@ import hashlib
 import http.server
 import json
 import os
+import shutil
 import ssl
 import threading
 
@@ -13,7 +14,7 @@ import debian_images as images
 import flock
 from debian_images import Layer
 from flock import run
-from image_lab import ARCHITECTURE, OCI, OWN_PLATFORM, answer, compute_digest
+from image_lab import ARCHITECTURE, OCI, OWN_PLATFORM, answer, compute_digest, copy_image, list_folders
 from test_agent_build import Case
 
 BASE = "FROM scratch AS base\nADD base.tar /\n"
@@ -47,7 +48,6 @@ class Dockerfiles(Case):
     def attempt(self, dockerfile, files=None, **arguments):
         self.count += 1
         self.name = f"image{self.count}"
-        self.root = self.results / self.name
         tree = self.tree({"Dockerfile": dockerfile, "base.tar": images.base().archive,
                           **(files or {})})
         options = [word for name, value in arguments.items()
@@ -57,6 +57,8 @@ class Dockerfiles(Case):
             "build", self.name, "--repository", self.repository, "--tree", tree, "--app", "app",
             "--program", flock.programs / "agent-layers", "--dockerfile", "Dockerfile",
             "--architecture", ARCHITECTURE, *options), input=f"{self.logins}\0")
+        if said.stdout.endswith("ready\n"):
+            self.root = copy_image(self.state, self.name, self.folder)
         return said.stdout.splitlines()[-1]
 
     def make(self, dockerfile, files=None, **arguments):
@@ -176,12 +178,27 @@ COPY --chown=7 a /srv/root/
         self.assertEqual(run(*prune).stdout, "ready\n")
         shared = self.state / "builds/shared"
         used = (self.state / "builds/images" / self.name / "layers").read_text().strip()
-        for name in used, "old", "recent", ".layer-half":
+        for name in "old", "recent", ".layer-half":
             (shared / name / "etc").mkdir(parents=True)
         for name in used, "old":
             os.utime(shared / name, (0, 0))
+        (self.state / "builds/records" / self.name).unlink()  # a program may still run from it
         self.assertEqual(run(*prune).stdout, "ready\n")
         self.assertEqual({path.name for path in shared.iterdir()}, {used, "recent"})
+
+    def test_an_image_outlives_the_store_and_a_push_links_only_its_new_layer(self):
+        dockerfile = BASE + "RUN rm -r /root /bin/vi; mkdir /root; echo >/root/new\nCOPY a /\n"
+        self.make(dockerfile, {"a": "1"})
+        first = list_folders(self.state, self.name)
+        self.make(dockerfile, {"a": "2"})
+        second = list_folders(self.state, self.name)
+        self.assertEqual((len(second), second[2:]), (4, first[2:]))
+        self.assertEqual({path.name for path in second[0].rglob("*") if path.is_file()},
+                         {"hosts", "hostname", "resolv.conf"})
+        shutil.rmtree(self.state / "builds/layers")
+        self.root = copy_image(self.state, self.name, self.folder)
+        self.assertEqual((self.read("a"), self.list_files("root")), ("2", ["new"]))
+        self.assertFalse((self.root / "bin/vi").is_symlink())
 
     def test_a_private_base_is_pulled_once_and_no_run_has_its_login(self):
         layer = Layer()

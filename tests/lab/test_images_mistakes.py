@@ -10,7 +10,7 @@ import card_lab
 import flock
 import debian_images as images
 from flock import eventually
-from image_lab import FAULTY, HOST, LOGIN, OPEN, WITH_TOKENS, ImageTest
+from image_lab import FAULTY, HOST, LOGIN, OPEN, WITH_TOKENS, ImageTest, list_folders
 from debian_images import Layer
 
 S6_OVERLAY_INIT = """#!/bin/sh -e
@@ -198,8 +198,9 @@ touch /refused
             self.image("update", "moving")
 
         def list_kept(pi: flock.Pi) -> list[str]:
-            versions = [path.read_text()
-                        for path in pi.state.glob("builds/results/*/app/index.html")]
+            versions = [path.read_text() for result in pi.state.glob("builds/results/*")
+                        for folder in list_folders(pi.state, result.name)
+                        for path in folder.glob("app/index.html")]
             return sorted(version for version in versions if version.startswith("m"))
 
         self.registry.push("moving:1", images.dropping("m5"))

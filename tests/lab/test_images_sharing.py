@@ -13,9 +13,10 @@ import debian_images as images
 import flock
 from debian_images import Layer
 from flock import eventually
-from image_lab import FAULTY, ImageTest, compute_digest
+from image_lab import FAULTY, ImageTest, compute_digest, copy_image, list_folders
 
 NET_BIND_SERVICE = struct.pack("<5I", 0x2000001, 1 << 10, 0, 0, 0)  # struct vfs_cap_data
+LAYERS_MAX = 256
 LONG = "/srv/" + "ä" * 110
 LOWER = (Layer().folder("/srv/own", owner=1000, mode=0o750).file("/srv/own/a", "a")
          .file("/srv/gone/a", "a").file("/srv/emptied/a", "a").file("/srv/file", "a"))
@@ -52,10 +53,14 @@ class Sharing(ImageTest):
     def prepare(cls) -> None:
         cls.registry.start_faulty()
 
+    def find_image(self, pi: flock.Pi, path: str, text: str) -> str:
+        """The id of the one that has this file."""
+        return next(result.name for result in pi.state.glob("builds/results/*")
+                    for folder in list_folders(pi.state, result.name)
+                    if (folder / path).exists() and (folder / path).read_text() == text)
+
     def find_root(self, pi: flock.Pi, path: str, text: str) -> Path:
-        """Of the image that has this file."""
-        return next(root for root in pi.state.glob("builds/results/*")
-                    if (root / path).exists() and (root / path).read_text() == text)
+        return copy_image(pi.state, self.find_image(pi, path, text), self.flock.folder)
 
     def count_downloads(self, layer: Layer) -> int:
         digest = compute_digest(layer.compressed)
@@ -77,16 +82,17 @@ class Sharing(ImageTest):
         self.image("update", "one", self.registry.push("one:3", repaired, port=FAULTY))
         self.assertEqual([self.count_downloads(layer) for layer in repaired.layers], [1] * 4)
         for pi in self.flock.pis:
-            one, two = (self.find_root(pi, "app/index.html", app) for app in ("one", "two"))
-            self.assertTrue((one / "bin/busybox").samefile(two / "bin/busybox"))
+            self.assertEqual(len(list(pi.state.glob("builds/**/bin/busybox"))), 1)
 
     def test_2_both_pis_have_the_files_that_docker_would(self) -> None:
         self.image("add", "odd",
                    self.registry.push("odd:1", images.dropping("odd").changed(LOWER, ODD)))
+        seen = self.shell("run", "odd", "--", "ls", "-A", "/srv/emptied").stdout
+        self.assertEqual(seen.split(), ["b"])
         for pi in self.flock.pis:
             folder = self.find_root(pi, "app/index.html", "odd") / "srv"
             self.assertEqual(describe(folder), {
-                "own": "1000:1000 40750", "own/a": "0:0 100644", "own/b": "0:0 100644",
+                "own": "0:0 40755", "own/a": "0:0 100644", "own/b": "0:0 100644",
                 "emptied": "0:0 40755", "emptied/b": "0:0 100644", "file": "0:0 40755",
                 "npm": "0:0 100644", Path(LONG).name: "0:0 100644", "setuid": "7:8 104755",
                 "same": "7:8 104755", "pipe": "0:0 10600", "null": "0:0 100666",
@@ -118,6 +124,16 @@ class Sharing(ImageTest):
             self.assertEqual((root / "srv/last").read_text(), "1")
             self.assertTrue((root / "holes").read_bytes() == holes.read_bytes())
 
+    def test_2_an_image_may_have_the_most_layers_and_repeat_one(self) -> None:
+        first = Layer().file("/app/index.html", "repeated")
+        image = images.dropping("many").changed(first, Layer().file("/app/index.html", "between"))
+        more = [Layer().file(f"/srv/{n}", "") for n in range(LAYERS_MAX - len(image.layers) - 1)]
+        self.image("add", "many", self.registry.push("many:1", image.changed(*more, first)))
+        self.assertEqual(self.get("many"), "repeated")
+        self.assertEqual(len(self.shell("run", "many", "--", "ls", "/srv").stdout.split()),
+                         len(more))
+        self.shell("destroy", "many", "--yes")
+
     def test_3_one_pi_builds_and_the_other_takes_the_changed_layer(self) -> None:
         self.push_with_base("site", {"Dockerfile": DOCKERFILE, "index.html": "first"})
         said = self.push("site", {"index.html": "second"}, pi="pi2")
@@ -130,13 +146,15 @@ class Sharing(ImageTest):
         self.assertIn("Using cache", self.shell("builds", "site").stdout, said)
 
     def test_4_a_new_card_needs_no_registry(self) -> None:
-        """The image of "two" is as Covey 0.7 has left it, and buildah has lost a file of "site"."""
+        """The image of "two" is as Covey 0.7 has left it, and the steps of "site" are gone."""
         self.registry.stop()
         self.flock.settle()
         new, old = sorted(self.flock.pis, key=lambda pi: (pi.state / "builds/layers/site").exists())
-        (old.state / "builds/images" / self.find_root(old, "app/index.html", "two").name /
-         "layers").unlink()
-        next(old.state.glob("builds/layers/site/store/overlay/*/diff/bin/ls")).unlink()
+        two = self.find_image(old, "app/index.html", "two")
+        flock.run("cp", "-aT", copy_image(old.state, two, self.flock.folder),
+                  old.state / "builds/results" / two)
+        (old.state / "builds/images" / two / "layers").unlink()
+        shutil.rmtree(old.state / "builds/layers/site")
         self.flock.power_off(new)
         if new.state.is_mount():
             card_lab.replace(new, self.make.card_size)
@@ -152,21 +170,24 @@ class Sharing(ImageTest):
 
         eventually(lambda: list_roots(new) == list_roots(old), new.headline, 4 * flock.WAIT_S)
         for name in list_roots(old):
-            self.assertEqual(*(describe(pi.state / "builds/results" / name) for pi in (new, old)))
-        self.assertIn("so it takes them all",
-                      new.ctl("builds", "site", "--node", new.name).stdout)
+            self.assertEqual(*(describe(copy_image(pi.state, name, self.flock.folder))
+                               for pi in (new, old)))
 
     def test_5_a_pi_that_wants_signed_commits_takes_no_image_from_a_peer(self) -> None:
         pi = self.flock.other(self.home("site"))
-        root = self.find_root(pi, "www/index.html", "second")
-        built = (root / "www/built").read_text()
+        name = self.find_image(pi, "www/index.html", "second")
+        built = (self.find_root(pi, "www/index.html", "second") / "www/built").read_text()
         pi.kill()
         Path(f"{pi.repository}.signers").touch()
-        shutil.rmtree(root)
+        shutil.rmtree(list_folders(pi.state, name)[1])  # an image without a layer is made again
+        record = pi.state / "builds/records" / name
+        before = record.read_text()
         shutil.rmtree(pi.state / "builds/layers/site", ignore_errors=True)
         pi.start()
-        eventually((root / "www/built").exists, pi.headline, 4 * flock.WAIT_S)
-        self.assertNotEqual((root / "www/built").read_text(), built)
+        eventually(lambda: record.exists() and record.read_text() != before, pi.headline,
+                   4 * flock.WAIT_S)
+        self.assertNotEqual((copy_image(pi.state, name, self.flock.folder) / "www/built")
+                            .read_text(), built)
 
 
 if __name__ == "__main__":

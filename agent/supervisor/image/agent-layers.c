@@ -18,7 +18,7 @@
     "  newer-tag IMAGE                  prints the tag of its highest version\n"                   \
     "  pull IMAGE ARCHITECTURE FOLDER   fills that; the working directory has the layers\n"        \
     "  receive FOLDER                   likewise, from the Pi at its standard output\n"            \
-    "  send ROOT DETAILS LAYERS STEPS   is the other end of that\n"                                \
+    "  send ROOT DETAILS LAYERS         is the other end of that\n"                                \
     "  build DOCKERFILE TARGET ARCHITECTURE [BASE...]\n"                                           \
     "                                   builds an image in $HOME; TARGET may be empty\n"           \
     "  bases ...                        only pulls what that needs, with the logins\n"
@@ -138,9 +138,8 @@ static int build(char **arguments, const char *logins)
 static int hand_over(bool sends, char **arguments)
 {
     struct err err;
-    int rc = sends ? handover_send(&(struct handover_folders){arguments[0], arguments[1],
-                                                              arguments[2], arguments[3]},
-                                   &err)
+    int rc = sends ? handover_send(
+                         &(struct handover_folders){arguments[0], arguments[1], arguments[2]}, &err)
                    : handover_receive(arguments[0], &err);
 
     if (rc != ERR_NONE)
@@ -161,7 +160,7 @@ int main(int argc, char **argv)
         return build(argv + 2, NULL);
     if (strcmp(verb, "bases") == 0 && argc >= 5 && getenv(IMAGE_LOGINS_VARIABLE) != NULL)
         return build(argv + 2, getenv(IMAGE_LOGINS_VARIABLE));
-    if (strcmp(verb, "send") == 0 && argc == 6)
+    if (strcmp(verb, "send") == 0 && argc == 5)
         return hand_over(true, argv + 2);
     if (strcmp(verb, "receive") == 0 && argc == 3)
         return hand_over(false, argv + 2);

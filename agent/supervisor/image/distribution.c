@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/image/name.h"
+#include "agent/supervisor/overlay/spec.h"
 #include "proto/base/text.h"
 
 #define SIZE_MAX_BYTES (UINT64_C(1) << 40) /* of a layer; it keeps the sums small */
@@ -118,9 +119,9 @@ int distribution_check_manifest(const json_t *manifest, uint64_t *bytes, struct 
     if (!text_list_has(configs, distribution_text(config, "mediaType")) || !is_descriptor(config))
         return err_set(err, ERR_INVALID,
                        "it is no container image, or one in a format from before 2016");
-    if (json_array_size(layers) == 0 || json_array_size(layers) > DISTRIBUTION_LAYERS_MAX)
+    if (json_array_size(layers) == 0 || json_array_size(layers) > STACK_LAYERS_MAX)
         return err_set(err, ERR_INVALID, "it has %zu layers; expected 1 to %d",
-                       json_array_size(layers), DISTRIBUTION_LAYERS_MAX);
+                       json_array_size(layers), STACK_LAYERS_MAX);
     json_array_foreach(layers, i, layer)
     {
         uint64_t size = (uint64_t)json_integer_value(json_object_get(layer, "size"));

@@ -9,7 +9,6 @@
 
 #include "proto/base/err.h"
 
-#define DISTRIBUTION_LAYERS_MAX 256
 #define DISTRIBUTION_PLATFORM_MAX 64
 
 /* Copies the parameter @name of a WWW-Authenticate header. False: it is missing or too long. */

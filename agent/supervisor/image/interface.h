@@ -38,14 +38,16 @@
 #define IMAGE_CONTEXT "context"           /* the sources, in the working directory of a build */
 #define IMAGE_BUILD_ACCOUNT "covey-build" /* in a build's /etc/passwd; its home is the cache */
 
-/* What a pull leaves in its folder, and a build in its $HOME. */
-#define IMAGE_ROOTFS "rootfs"
+/* In the $HOME of a build, buildah has the files of a layer at its id between these two. */
+#define IMAGE_BUILT_BEFORE "store/overlay/"
+#define IMAGE_BUILT_AFTER "/diff"
+
+/* What a pull leaves in its folder, and a build in its $HOME, beside STACK_LIST. */
+#define IMAGE_ROOTFS "rootfs"      /* the top folder of its stack */
 #define IMAGE_CONFIG "config.json" /* as the registry has it */
 #define IMAGE_VOLUMES "volumes"    /* those that it declares, one on each line */
 /* "NAME:UID:GID" on each line. The first is the user that the image runs as, without a name. */
 #define IMAGE_USERS "users"
-#define IMAGE_LAYERS "layers" /* the names of its layers, the lowest first, one on each line */
-#define IMAGE_LAYER_NAME_MAX 160
 #define IMAGE_BYTES_MAX (UINT64_C(16) << 30) /* on the card */
 #define IMAGE_USER_LINE_MAX 128
 #define IMAGE_USERS_TEXT_MAX 65536

@@ -1,4 +1,4 @@
-/* The last step for every image, whether it was pulled, built or sent by another Pi. */
+/* The last step for every image: the files that interface.h names. */
 #ifndef COVEY_IMAGE_OS_DETAILS_H
 #define COVEY_IMAGE_OS_DETAILS_H
 
@@ -6,8 +6,15 @@
 
 #include "proto/base/err.h"
 
-/* Completes IMAGE_ROOTFS of the working directory, and writes the other files of interface.h from
- * the image's whole @config and the names of its @layers. Errors: ERR_INVALID, ERR_IO. */
-int details_write(json_t *config, const json_t *layers, struct err *err);
+/* Writes them in the working directory, from the image's whole @config and the names of its
+ * @layers, the lowest first. The path of a layer is its name between @before and @after. It enters
+ * a new mount namespace. Errors: ERR_INVALID, ERR_IO, ERR_LIMIT, ERR_NOMEM. */
+int details_write(json_t *config, const json_t *layers, const char *before, const char *after,
+                  struct err *err);
+
+/* Likewise for an image from another Pi, which has sent IMAGE_ROOTFS and the text of IMAGE_USERS.
+ */
+int details_write_received(json_t *config, const json_t *layers, const char *users,
+                           struct err *err);
 
 #endif

@@ -143,12 +143,13 @@ static int export_image(const char *store, const char *id, json_t *config, struc
     int rc = os_folder_remove(IMAGE_ROOTFS, err);
 
     if (rc == ERR_NONE)
-        rc = store_export(store, id, IMAGE_ROOTFS, &built, layers, err);
+        rc = store_describe(store, id, &built, layers, err);
     if (rc == ERR_NONE) {
         image = json_pack("{s:O?, s:s, s:O}", "architecture",
                           json_object_get(built, "architecture"), "os", "linux", "config", config);
-        rc = image != NULL ? details_write(image, layers, err)
-                           : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        rc = image != NULL
+                 ? details_write(image, layers, IMAGE_BUILT_BEFORE, IMAGE_BUILT_AFTER, err)
+                 : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
     json_decref(image);
     json_decref(layers);

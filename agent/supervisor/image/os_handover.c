@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <grp.h>
-#include <inttypes.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,18 +11,21 @@
 
 #include "agent/supervisor/image/distribution.h"
 #include "agent/supervisor/image/interface.h"
+#include "agent/supervisor/image/os_details.h"
 #include "agent/supervisor/image/os_layers.h"
+#include "agent/supervisor/image/os_unpack.h"
+#include "agent/supervisor/overlay/os_layer.h"
+#include "agent/supervisor/overlay/os_stack.h"
 #include "agent/sys/namespaces/id_block.h"
-#include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/namespaces/os_user_namespace.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
-#include "agent/sys/os_folder.h"
-#include "proto/base/id.h"
+#include "proto/base/unicode.h"
 
 #define CONNECTION STDOUT_FILENO
 #define PIECE_MAX 65536
-#define FINGERPRINT_TEXT 17
+#define TOP "." /* the request for an image's own folder */
+#define TOP_ARCHIVE "top"
 #define TAR_FILE_CHANGED 1 /* an exit status; a further hard link counts as a change */
 #define TAR_NOT_STARTED 126
 
@@ -42,86 +44,50 @@ static bool read_number(FILE *connection, size_t *number)
     return end != line && *end == '\n';
 }
 
-/* ---- the fingerprint ---- */
-
-/* A sum, because the order of a walk differs. No archive has sockets. */
-static int add_to_fingerprint(void *context, const struct tree_entry *entry, struct err *err)
-{
-    const struct stat *info = &entry->stat;
-    uint64_t hash = hash64_mix(hash64_string(entry->path), info->st_mode);
-
-    (void)err;
-    hash = hash64_mix(hash64_mix(hash, info->st_uid % ID_BLOCK_SIZE), info->st_gid % ID_BLOCK_SIZE);
-    if (!S_ISSOCK(info->st_mode))
-        *(uint64_t *)context +=
-            hash64_mix(hash, S_ISREG(info->st_mode) ? (uint64_t)info->st_size : 0);
-    return ERR_NONE;
-}
-
-/* It shows a layer that has lost files, as when buildah was removing it. */
-static int take_fingerprint(const char *root, char text[FINGERPRINT_TEXT], struct err *err)
-{
-    uint64_t sum = 0;
-    int rc = os_folder_walk_path(root, 0, add_to_fingerprint, &sum, err);
-
-    snprintf(text, FINGERPRINT_TEXT, "%016" PRIx64, sum);
-    return rc;
-}
-
 /* ---- sending ---- */
 
-static const char *name_whole(const struct handover_folders *folders)
+/* NULL: they cannot be read. */
+static json_t *list_layers(const char *result)
 {
-    const char *slash = strrchr(folders->root, '/');
+    char name[STACK_NAME_MAX + 1];
+    struct text lines;
+    json_t *names = os_stack_read_names(result, &lines, NULL) == ERR_NONE ? json_array() : NULL;
 
-    return slash != NULL ? slash + 1 : folders->root;
+    for (const char *rest = lines.size > 0 ? lines.data : "";
+         names != NULL && text_next_line(&rest, name, sizeof name);)
+        if (json_array_append_new(names, json_string(name)) != 0) {
+            json_decref(names);
+            names = NULL;
+        }
+    text_free(&lines);
+    return names;
 }
 
-/* A layer that this Pi has built is "CACHE.ID", and lies in the store of that cache's buildah. */
+/* Likewise. A name that is not UTF-8 is none that a manifest could give. */
+static json_t *read_users(const char *details)
+{
+    char path[PATH_MAX];
+    struct text lines;
+    json_t *users;
+
+    if (os_path_format(path, NULL, "%s/" IMAGE_USERS, details) != ERR_NONE ||
+        os_file_read(AT_FDCWD, path, 0, IMAGE_USERS_TEXT_MAX, &lines, NULL) != ERR_NONE)
+        return NULL;
+    users = json_string(utf8_repair(lines.data));
+    text_free(&lines);
+    return users;
+}
+
 static int open_layer(const struct handover_folders *folders, const char *name)
 {
-    const char *dot = strrchr(name, '.');
     char path[PATH_MAX];
-    int layer = -1, steps;
 
-    if (strcmp(name, name_whole(folders)) == 0)
-        return open(folders->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (os_path_format(path, NULL, "%s/%s", folders->layers, name) == ERR_NONE)
-        layer = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (layer >= 0 || dot == NULL)
-        return layer;
-    steps = open(folders->steps, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (steps < 0)
+    if (strcmp(name, TOP) == 0)
+        return os_layer_open(AT_FDCWD, folders->root);
+    if (!os_stack_is_name(name) ||
+        os_path_format(path, NULL, "%s/%s", folders->layers, name) != ERR_NONE)
         return -1;
-    snprintf(path, sizeof path, "%.*s/store/overlay/%s/diff", (int)(dot - name), name, dot + 1);
-    layer = os_root_open_without_links(steps, path, O_RDONLY | O_DIRECTORY);
-    close(steps);
-    return layer;
-}
-
-static bool has_layer(const struct handover_folders *folders, const char *name)
-{
-    int layer = layers_is_name(name) ? open_layer(folders, name) : -1;
-
-    return layer >= 0 && close(layer) == 0;
-}
-
-/* If a layer is gone, or Covey 0.7 has unpacked the image, all its files are one layer. */
-static json_t *list_layers(const struct handover_folders *folders)
-{
-    char path[PATH_MAX], name[IMAGE_LAYER_NAME_MAX + 1];
-    json_t *names = json_array();
-    struct text lines = {0};
-    bool has_all = os_path_format(path, NULL, "%s/" IMAGE_LAYERS, folders->details) == ERR_NONE &&
-                   os_file_read(AT_FDCWD, path, 0, IMAGE_CONFIG_MAX, &lines, NULL) == ERR_NONE;
-
-    for (const char *rest = lines.data; has_all && text_next_line(&rest, name, sizeof name);)
-        has_all = has_layer(folders, name) && json_array_append_new(names, json_string(name)) == 0;
-    text_free(&lines);
-    if (has_all)
-        return names;
-    json_decref(names);
-    return json_pack("[s]", name_whole(folders));
+    return os_layer_open(AT_FDCWD, path);
 }
 
 /* As the root of the layer's id block, tar sees the owners and capabilities that the image has. */
@@ -175,13 +141,13 @@ static int serve_layers(const struct handover_folders *folders, struct err *err)
 {
     FILE *connection = fdopen(dup(CONNECTION), "r");
     int rc = connection != NULL ? ERR_NONE : lose_connection(err);
-    char name[IMAGE_LAYER_NAME_MAX + 1];
+    char name[STACK_NAME_MAX + 1];
 
     while (rc == ERR_NONE && fgets(name, sizeof name, connection) != NULL) {
         int layer;
 
         name[strcspn(name, "\n")] = '\0';
-        layer = layers_is_name(name) ? open_layer(folders, name) : -1;
+        layer = open_layer(folders, name);
         rc = layer >= 0 ? send_layer(layer, err)
                         : err_set(err, ERR_IO, "a layer has gone while it was being sent");
         if (layer >= 0)
@@ -194,20 +160,17 @@ static int serve_layers(const struct handover_folders *folders, struct err *err)
 
 int handover_send(const struct handover_folders *folders, struct err *err)
 {
-    char path[PATH_MAX], fingerprint[FINGERPRINT_TEXT], *line;
+    char path[PATH_MAX], *line;
     json_t *offer;
     int rc = os_path_format(path, err, "%s/" IMAGE_CONFIG, folders->details);
 
-    if (rc == ERR_NONE)
-        rc = take_fingerprint(folders->root, fingerprint, err);
     if (rc != ERR_NONE)
         return rc;
-    offer =
-        json_pack("{s:o, s:o, s:s, s:s}", "config", json_load_file(path, 0, NULL), "layers",
-                  list_layers(folders), "whole", name_whole(folders), "fingerprint", fingerprint);
+    offer = json_pack("{s:o, s:o, s:o}", "config", json_load_file(path, 0, NULL), "layers",
+                      list_layers(folders->root), "users", read_users(folders->details));
     line = offer != NULL ? json_dumps(offer, JSON_COMPACT) : NULL;
     if (line == NULL)
-        rc = err_set(err, ERR_IO, "%s cannot be read", path);
+        rc = err_set(err, ERR_IO, "%s cannot be read", folders->details);
     else if (!os_write_all(CONNECTION, line, strlen(line)))
         rc = lose_connection(err);
     else
@@ -222,7 +185,6 @@ int handover_send(const struct handover_folders *folders, struct err *err)
 struct reception {
     FILE *connection;
     const json_t *names;
-    json_t *received; /* of those */
 };
 
 static int copy_pieces(FILE *connection, int file, struct err *err)
@@ -240,75 +202,55 @@ static int copy_pieces(FILE *connection, int file, struct err *err)
     return lose_connection(err);
 }
 
-static int receive_layer(void *context, size_t index, const char *path, struct err *err)
+static int receive_archive(FILE *connection, const char *name, const char *path, struct err *err)
 {
-    const struct reception *r = context;
     int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), rc;
 
     if (file < 0)
         return err_errno(err, ERR_IO, errno, "store a layer");
-    fprintf(stderr, "receiving layer %zu of %zu\n", index + 1, json_array_size(r->names));
-    (void)json_array_append(r->received, json_array_get(r->names, index));
-    rc = dprintf(CONNECTION, "%s\n", json_string_value(json_array_get(r->names, index))) > 0
-             ? copy_pieces(r->connection, file, err)
-             : lose_connection(err);
+    rc = dprintf(CONNECTION, "%s\n", name) > 0 ? copy_pieces(connection, file, err)
+                                               : lose_connection(err);
     close(file);
     return rc;
 }
 
-/* Any of them may be the faulty one, which no later image must find. The working directory is the
- * image's @folder, and becomes that of the layers again. */
-static int discard_layers(const json_t *names, const char *folder, struct err *err)
+static int receive_layer(void *context, size_t index, const char *path, struct err *err)
 {
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = json_string_value(json_array_get(names, i));
-        char path[PATH_MAX];
+    const struct reception *r = context;
 
-        snprintf(path, sizeof path, "../%s", name);
-        (void)rename(path, name);
-    }
-    if (chdir("..") != 0)
-        return err_errno(err, ERR_IO, errno, "open the folder of the layers");
-    return os_folder_remove(folder, err);
+    fprintf(stderr, "receiving layer %zu of %zu\n", index + 1, json_array_size(r->names));
+    return receive_archive(r->connection, json_string_value(json_array_get(r->names, index)), path,
+                           err);
 }
 
-static int receive_image(FILE *connection, const json_t *offer, const json_t *names,
-                         const char *folder, struct err *err)
+static int receive_image(FILE *connection, const json_t *offer, const char *folder, struct err *err)
 {
-    struct reception r = {connection, names, json_array()};
-    char fingerprint[FINGERPRINT_TEXT];
-    int rc = layers_make_image(&(struct layers_source){names, receive_layer, &r},
-                               json_object_get(offer, "config"), folder, err);
+    struct reception r = {connection, json_object_get(offer, "layers")};
+    int rc = layers_fetch_missing(&(struct layers_source){r.names, receive_layer, &r}, err);
+    uint64_t written = 0;
 
+    if (rc == ERR_NONE && chdir(folder) != 0)
+        rc = err_errno(err, ERR_IO, errno, "open its folder");
     if (rc == ERR_NONE)
-        rc = take_fingerprint(IMAGE_ROOTFS, fingerprint, err);
-    if (rc == ERR_NONE && strcmp(fingerprint, distribution_text(offer, "fingerprint")) != 0) {
-        rc = discard_layers(r.received, folder, err);
-        if (rc == ERR_NONE)
-            rc = err_set(err, ERR_CORRUPT, "its files differ from those of the other Pi");
-    }
-    json_decref(r.received);
-    return rc;
+        rc = receive_archive(connection, TOP, TOP_ARCHIVE, err);
+    if (rc == ERR_NONE)
+        rc = unpack_layer(TOP_ARCHIVE, IMAGE_ROOTFS, &written, err);
+    if (rc != ERR_NONE)
+        return rc;
+    return details_write_received(json_object_get(offer, "config"), r.names,
+                                  distribution_text(offer, "users"), err);
 }
 
 int handover_receive(const char *folder, struct err *err)
 {
     FILE *connection = fdopen(dup(CONNECTION), "r");
-    json_t *offer, *whole;
+    json_t *offer;
     int rc;
 
     if (connection == NULL)
         return lose_connection(err);
     offer = json_loadf(connection, JSON_DISABLE_EOF_CHECK, NULL);
-    whole = json_pack("[O]", json_object_get(offer, "whole"));
-    rc = whole != NULL
-             ? receive_image(connection, offer, json_object_get(offer, "layers"), folder, err)
-             : lose_connection(err);
-    if (rc == ERR_CORRUPT) {
-        fprintf(stderr, "%s, so it takes them all\n", err->text);
-        rc = receive_image(connection, offer, whole, folder, err);
-    }
-    json_decref(whole);
+    rc = offer != NULL ? receive_image(connection, offer, folder, err) : lose_connection(err);
     json_decref(offer);
     fclose(connection);
     return rc;

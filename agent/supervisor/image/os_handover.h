@@ -1,8 +1,8 @@
 /* One Pi hands an image to another, which takes only the layers that it lacks. Standard output is
  * the connection, on which they say:
  *
- *   sender     {"config", "layers", "whole", "fingerprint"}, in JSON
- *   receiver   the name of a layer, in a line. "whole" names one that has all the image's files
+ *   sender     {"config", "layers", "users"}, in JSON
+ *   receiver   the name of a layer, in a line. "." names the image's own folder
  *   sender     its archive in pieces, each after a line with its size; the last has the size 0
  *
  * The last two repeat until the receiver closes the connection. These functions block. */
@@ -12,15 +12,14 @@
 #include "proto/base/err.h"
 
 struct handover_folders { /* agent/deploy/builds/helper/os_results.h describes them */
-    const char *root, *details;
-    const char *layers, *steps;
+    const char *root, *details, *layers;
 };
 
 /* It needs the Pi's root. Errors: ERR_IO, ERR_INVALID, ERR_NOMEM. */
 int handover_send(const struct handover_folders *folders, struct err *err);
 
-/* As layers_make_image. Errors: also ERR_UNREACHABLE, and ERR_CORRUPT (the files differ from the
- * sender's). */
+/* Fetches the layers that the working directory lacks, and fills its empty @folder as a pull does.
+ * Errors: ERR_UNREACHABLE, and those of layers_fetch_missing. */
 int handover_receive(const char *folder, struct err *err);
 
 #endif

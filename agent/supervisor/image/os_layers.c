@@ -3,25 +3,15 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "agent/supervisor/image/interface.h"
-#include "agent/supervisor/image/os_details.h"
-#include "agent/supervisor/image/os_merge.h"
 #include "agent/supervisor/image/os_unpack.h"
+#include "agent/supervisor/overlay/os_stack.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/id.h"
 
 #define LOCKS ".locks"
-
-bool layers_is_name(const char *name)
-{
-    size_t length = name != NULL ? strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._-") : 0;
-
-    return length > 0 && length < IMAGE_LAYER_NAME_MAX && name[length] == '\0' && name[0] != '.';
-}
 
 bool layers_has(const char *name)
 {
@@ -47,7 +37,7 @@ static int add_layer(const struct layers_source *source, size_t index, const cha
                      uint64_t *written, struct err *err)
 {
     const char *temporary = getenv("TMPDIR");
-    char archive[PATH_MAX], part[sizeof ".layer-" + IMAGE_LAYER_NAME_MAX];
+    char archive[PATH_MAX], part[sizeof ".layer-" + STACK_NAME_MAX];
     int rc = os_path_format(archive, err, "%s/layer", temporary != NULL ? temporary : "/tmp");
 
     if (rc != ERR_NONE)
@@ -68,7 +58,7 @@ static int add_layer(const struct layers_source *source, size_t index, const cha
     return rc;
 }
 
-static int fetch_missing(const struct layers_source *source, struct err *err)
+int layers_fetch_missing(const struct layers_source *source, struct err *err)
 {
     uint64_t written = 0;
     int rc = ERR_NONE;
@@ -77,7 +67,7 @@ static int fetch_missing(const struct layers_source *source, struct err *err)
         const char *name = json_string_value(json_array_get(source->names, i));
         int lock;
 
-        if (!layers_is_name(name))
+        if (!os_stack_is_name(name))
             return err_set(err, ERR_INVALID, "its layer %zu has no valid name", i + 1);
         lock = lock_layer(name);
         if (lock < 0)
@@ -88,21 +78,4 @@ static int fetch_missing(const struct layers_source *source, struct err *err)
         close(lock);
     }
     return rc;
-}
-
-int layers_make_image(const struct layers_source *source, json_t *config, const char *folder,
-                      struct err *err)
-{
-    char root[PATH_MAX];
-    int rc = fetch_missing(source, err);
-
-    if (rc == ERR_NONE)
-        rc = os_path_format(root, err, "%s/" IMAGE_ROOTFS, folder);
-    if (rc == ERR_NONE)
-        rc = os_folder_make(root, 0755, 0755, err);
-    for (size_t i = 0; rc == ERR_NONE && i < json_array_size(source->names); i++)
-        rc = merge_layer(json_string_value(json_array_get(source->names, i)), root, err);
-    if (rc == ERR_NONE && chdir(folder) != 0)
-        rc = err_errno(err, ERR_IO, errno, "open its folder");
-    return rc == ERR_NONE ? details_write(config, source->names, err) : rc;
 }

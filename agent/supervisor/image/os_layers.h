@@ -10,7 +10,6 @@
 
 #include "proto/base/err.h"
 
-bool layers_is_name(const char *name);
 bool layers_has(const char *name);
 
 struct layers_source {
@@ -20,10 +19,7 @@ struct layers_source {
     void *context;
 };
 
-/* Fetches the layers that are missing. Then it enters the empty @folder, and leaves there the files
- * that interface.h names for an image with the whole @config. Errors: those of .fetch, ERR_INVALID,
- * ERR_NOSPACE, ERR_IO, ERR_LIMIT, ERR_NOMEM. */
-int layers_make_image(const struct layers_source *source, json_t *config, const char *folder,
-                      struct err *err);
+/* Errors: those of .fetch, ERR_INVALID, ERR_NOSPACE, ERR_IO, ERR_LIMIT, ERR_NOMEM. */
+int layers_fetch_missing(const struct layers_source *source, struct err *err);
 
 #endif

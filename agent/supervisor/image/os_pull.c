@@ -5,9 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_build_files.h"
+#include "agent/supervisor/image/os_details.h"
 #include "agent/supervisor/image/os_layers.h"
 #include "agent/supervisor/image/os_unpack.h"
 #include "agent/sys/os_file.h"
@@ -104,8 +106,10 @@ static int make_image(struct registry *registry, const struct registry_image *im
         if (json_array_append_new(names, json_string(name_layer(json_array_get(pull.layers, i)))))
             rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
-        rc = layers_make_image(&(struct layers_source){names, fetch_layer, &pull}, image->config,
-                               folder, err);
+        rc = layers_fetch_missing(&(struct layers_source){names, fetch_layer, &pull}, err);
+    if (rc == ERR_NONE)
+        rc = chdir(folder) == 0 ? details_write(image->config, names, "../", "", err)
+                                : err_errno(err, ERR_IO, errno, "open its folder");
     json_decref(names);
     return rc;
 }

@@ -4,14 +4,12 @@
 #include <string.h>
 
 #include "agent/supervisor/image/distribution.h"
-#include "agent/supervisor/image/os_merge.h"
+#include "agent/supervisor/overlay/spec.h"
 #include "agent/sys/os_file.h"
-#include "agent/sys/os_folder.h"
 #include "proto/base/encoding.h"
 
 #define IMAGES "overlay-images/images.json"
 #define LAYERS "overlay-layers/layers.json"
-#define LAYERS_MAX 512
 #define SHORT_ID 11 /* digits of an id that buildah prints */
 
 static json_t *load(const char *store, const char *name)
@@ -36,7 +34,7 @@ static const json_t *find_entry(const json_t *list, const char *id)
     return NULL;
 }
 
-/* ---- the files ---- */
+/* ---- an image ---- */
 
 /* Fills the empty list @names with the layers up to @top_layer, the lowest first. */
 static int list_layers(const char *store, const char *top_layer, json_t *names, struct err *err)
@@ -49,8 +47,8 @@ static int list_layers(const char *store, const char *top_layer, json_t *names, 
 
         if (layer == NULL)
             rc = err_set(err, ERR_IO, "buildah's store lacks the layer %.12s", id);
-        else if (json_array_size(names) == LAYERS_MAX)
-            rc = err_set(err, ERR_LIMIT, "the image has more than %d layers", LAYERS_MAX);
+        else if (json_array_size(names) == STACK_LAYERS_MAX)
+            rc = err_set(err, ERR_LIMIT, "the image has more than %d layers", STACK_LAYERS_MAX);
         else if (json_array_insert_new(names, 0, json_string(id)) != 0)
             rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
         id = distribution_text(layer, "parent");
@@ -71,26 +69,16 @@ json_t *store_load_config(const char *store, const char *id)
     return load(store, name);
 }
 
-int store_export(const char *store, const char *id, const char *folder, json_t **config,
-                 json_t *layers, struct err *err)
+int store_describe(const char *store, const char *id, json_t **config, json_t *layers,
+                   struct err *err)
 {
     json_t *images = load(store, IMAGES);
     const json_t *image = find_entry(images, id);
-    int rc = os_folder_make(folder, 0755, 0755, err);
+    int rc;
 
     *config = image != NULL ? store_load_config(store, id) : NULL;
-    if (rc == ERR_NONE && *config == NULL)
-        rc = err_set(err, ERR_IO, "buildah's store lacks the image %.12s", id);
-    if (rc == ERR_NONE)
-        rc = list_layers(store, distribution_text(image, "layer"), layers, err);
-    for (size_t i = 0; rc == ERR_NONE && i < json_array_size(layers); i++) {
-        char path[PATH_MAX];
-
-        rc = os_path_format(path, err, "%s/overlay/%s/diff", store,
-                            json_string_value(json_array_get(layers, i)));
-        if (rc == ERR_NONE)
-            rc = merge_layer(path, folder, err);
-    }
+    rc = *config != NULL ? list_layers(store, distribution_text(image, "layer"), layers, err)
+                         : err_set(err, ERR_IO, "buildah's store lacks the image %.12s", id);
     json_decref(images);
     return rc;
 }

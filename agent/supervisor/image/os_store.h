@@ -13,11 +13,10 @@
 /* The configuration of the image @id, which the caller releases. NULL: the store lacks it. */
 json_t *store_load_config(const char *store, const char *id);
 
-/* Fills the new @folder with hard links to the files of the image @id, and sets *@config to its
- * configuration, which the caller releases. Fills the empty list @layers with its layers' ids.
- * Errors: ERR_NOMEM, ERR_IO, ERR_LIMIT, ERR_NOSPACE. */
-int store_export(const char *store, const char *id, const char *folder, json_t **config,
-                 json_t *layers, struct err *err);
+/* Sets *@config to the configuration of the image @id, which the caller releases. Fills the empty
+ * list @layers with its layers' ids, the lowest first. Errors: ERR_NOMEM, ERR_IO, ERR_LIMIT. */
+int store_describe(const char *store, const char *id, json_t **config, json_t *layers,
+                   struct err *err);
 
 /* A new list of the ids of the steps that the text @used does not name, newest first. An image that
  * was pulled is no step. */

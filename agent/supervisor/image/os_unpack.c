@@ -10,8 +10,8 @@
 
 #include "agent/supervisor/image/interface.h"
 #include "agent/supervisor/image/os_archive.h"
-#include "agent/supervisor/image/os_merge.h"
 #include "agent/supervisor/overlay/os_layer.h"
+#include "agent/supervisor/overlay/os_stack.h"
 #include "agent/sys/namespaces/id_block.h"
 #include "agent/sys/namespaces/os_root.h"
 #include "agent/sys/os_file.h"
@@ -60,10 +60,10 @@ int unpack_check_room(uint64_t written, uint64_t bytes, struct err *err)
 
 /* ---- folders ---- */
 
-static bool mark(int dir, const char *name, const char *attribute)
+static bool mark_opaque(int dir, const char *name)
 {
     int folder = os_layer_open(dir, name);
-    bool is_marked = folder >= 0 && fsetxattr(folder, attribute, "y", 1, 0) == 0;
+    bool is_marked = folder >= 0 && fsetxattr(folder, STACK_OPAQUE, "y", 1, 0) == 0;
 
     if (folder >= 0)
         close(folder);
@@ -92,11 +92,12 @@ static bool make_folder(int dir, const char *name)
 
     return clear_name(dir, name, true, &was_deleted) &&
            (mkdirat(dir, name, 0755) == 0 || errno == EEXIST) &&
-           (!was_deleted || mark(dir, name, MERGE_OPAQUE));
+           (!was_deleted || mark_opaque(dir, name));
 }
 
-/* Opens the folder @path, and makes those on its way that the archive has not listed. A symbolic
- * link is followed only inside the layer. */
+/* Opens the folder @path, and makes those on its way that the archive has not listed. As with
+ * Docker, they belong to root, whatever a layer below has there. A symbolic link is followed only
+ * inside the layer. */
 static int open_folder(int top, char *path)
 {
     int at = os_root_open(top, path, FOLDER);
@@ -112,7 +113,7 @@ static int open_folder(int top, char *path)
         after = *end;
         *end = '\0';
         next = os_root_open(top, path, FOLDER);
-        if (next < 0 && make_folder(at, name) && mark(at, name, MERGE_IMPLIED))
+        if (next < 0 && make_folder(at, name))
             next = os_root_open(top, path, FOLDER);
         *end = after;
         close(at);
@@ -193,7 +194,6 @@ static bool add_folder(const struct unpacking *u, const char *name)
 
     if (folder < 0)
         return false;
-    (void)fremovexattr(folder, MERGE_IMPLIED);
     is_added = set_details(u, name, folder);
     close(folder);
     return is_added;
@@ -228,12 +228,12 @@ static bool add_whiteout(const struct unpacking *u, const char *name)
     struct stat own;
 
     if (strcmp(name, OPAQUE_WHITEOUT) == 0)
-        return mark(u->parent, ".", MERGE_OPAQUE);
+        return mark_opaque(u->parent, ".");
     if (name[0] == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return true;
     if (os_fstatat(u->parent, name, &own, AT_SYMLINK_NOFOLLOW) != 0)
         return mknodat(u->parent, name, S_IFCHR, 0) == 0;
-    return !S_ISDIR(own.st_mode) || mark(u->parent, name, MERGE_OPAQUE);
+    return !S_ISDIR(own.st_mode) || mark_opaque(u->parent, name);
 }
 
 /* Only the Pi's root could make a device, so one becomes an empty file. */

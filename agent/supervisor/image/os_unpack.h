@@ -1,4 +1,4 @@
-/* Unpacks one layer into a folder of its own, in the form that os_merge.h reads. The caller is the
+/* Unpacks one layer into a folder of its own, in the form that an overlay reads. The caller is the
  * root of an id block. These functions block. */
 #ifndef COVEY_IMAGE_OS_UNPACK_H
 #define COVEY_IMAGE_OS_UNPACK_H

@@ -9,6 +9,7 @@
 #include "agent/supervisor/overlay/os_entry.h"
 #include "agent/supervisor/overlay/os_package.h"
 #include "agent/supervisor/overlay/os_reset.h"
+#include "agent/supervisor/overlay/os_stack.h"
 #include "agent/supervisor/overlay/os_volumes.h"
 #include "agent/sys/namespaces/os_root.h"
 
@@ -258,7 +259,7 @@ static int rebase_entry(void *context, const struct tree_entry *entry, struct er
 /* Only a layer that comes from a copy depends on LAYER_BASE, which its program can change. */
 static void open_base(struct rebase *r, int layer)
 {
-    char id[LAYER_STAMP_MAX], path[sizeof "../" + LAYER_STAMP_MAX];
+    char id[LAYER_STAMP_MAX], path[PATH_MAX];
 
     os_layer_read(layer, LAYER_STAMP, id, sizeof id);
     if (id[0] == '\0')
@@ -268,17 +269,18 @@ static void open_base(struct rebase *r, int layer)
         memcpy(id, UNKNOWN_BASE, sizeof UNKNOWN_BASE);
     snprintf(r->base_inputs, sizeof r->base_inputs, "%.*s", INPUTS_DIGITS, id);
     r->is_same_version = text_starts_with(basename(r->job->spec->build), r->base_inputs);
-    snprintf(path, sizeof path, "../%s", id);
-    r->base = os_layer_open(r->build, path);
+    r->base = os_path_format(path, NULL, "%s/../%s", r->job->spec->build, id) == ERR_NONE
+                  ? os_stack_open_files(path, NULL)
+                  : -1;
 }
 
 static int rebase_layer(const struct reconciliation *job, int layer, struct err *err)
 {
-    struct rebase r = {.job = job, .build = os_layer_open(AT_FDCWD, job->spec->build)};
+    struct rebase r = {.job = job, .build = os_stack_open_files(job->spec->build, err)};
     int rc;
 
     if (r.build < 0)
-        return err_errno(err, ERR_IO, errno, "open its build");
+        return err->code;
     open_base(&r, layer);
     os_layer_read(layer, LAYER_CACHES, r.old_caches, sizeof r.old_caches);
     /* What is nested too deeply for a walk is in no build, and stays. */

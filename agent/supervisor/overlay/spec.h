@@ -4,6 +4,8 @@
 
 #include "agent/supervisor/overlay/rules.h"
 
+#define STACK_LAYERS_MAX 256 /* of an image (os_stack.h) */
+
 /* Pointers are borrowed. */
 struct overlay_spec {
     const char *build;          /* STATE/builds/results/ID; NULL: there is no overlay */

@@ -462,7 +462,7 @@ static int ask_as_builder(const char *state_dir, char **command)
 /* The lock outlasts this program, and keeps pruning away. Returns only after a failure. */
 static int send_image(const char *state_dir, const char *program, const char *id)
 {
-    char root[PATH_MAX], details[PATH_MAX], shared[PATH_MAX], steps[PATH_MAX], lock[PATH_MAX];
+    char root[PATH_MAX], details[PATH_MAX], shared[PATH_MAX], lock[PATH_MAX];
     int fd = results_path(state_dir, "lock", NULL, lock) ? open(lock, O_RDWR) : -1;
 
     lower_priority();
@@ -470,9 +470,8 @@ static int send_image(const char *state_dir, const char *program, const char *id
         results_read(state_dir, id, NULL) && results_folder(state_dir, id, root) &&
         results_path(state_dir, RESULTS_IMAGES, id, details) &&
         results_path(state_dir, RESULTS_SHARED, NULL, shared) &&
-        results_path(state_dir, RESULTS_LAYERS, NULL, steps) &&
         dup2(JOB_PEER, STDOUT_FILENO) >= 0 && close(JOB_PEER) == 0)
-        execl(program, program, "send", root, details, shared, steps, (char *)NULL);
+        execl(program, program, "send", root, details, shared, (char *)NULL);
     return EXIT_FAILURE;
 }
 

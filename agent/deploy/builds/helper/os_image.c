@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/deploy/builds/helper/os_finish.h"
+#include "agent/deploy/builds/helper/os_image_layers.h"
 #include "agent/deploy/builds/helper/os_job.h"
 #include "agent/deploy/builds/helper/os_results.h"
 #include "agent/supervisor/image/interface.h"
@@ -33,7 +34,7 @@ static int judge_status(int status)
 static void put_before_lines(const char *prefix, struct text *content)
 {
     struct text changed = {0};
-    char line[IMAGE_LAYER_NAME_MAX];
+    char line[STACK_NAME_MAX];
 
     for (const char *rest = content->data; text_next_line(&rest, line, sizeof line);)
         text_put(&changed, "%s.%s\n", prefix, line);
@@ -79,6 +80,18 @@ static int keep_files(const struct job *job, const char *made, struct err *err)
     return ERR_NONE;
 }
 
+/* The folder is closed to all but the user of pulls, to whom the next pull gives it. */
+static int take_built_layers(const struct job *job, struct err *err)
+{
+    char shared[PATH_MAX];
+    int rc;
+
+    if (!results_path(job->order->state_dir, RESULTS_SHARED, NULL, shared))
+        return err_set(err, ERR_IO, "state_dir is too long");
+    rc = os_folder_make(shared, 0700, 0755, err);
+    return rc == ERR_NONE ? image_layers_take_built(job, shared, err) : rc;
+}
+
 /* Moves what agent-layers has left in the folder @made to the result. A build could forge
  * the ids of its layers, so their names begin with that of its @cache; a pull has NULL. */
 static int keep_image(const struct job *job, const char *made, const char *cache, uint64_t *bytes,
@@ -97,13 +110,14 @@ static int keep_image(const struct job *job, const char *made, const char *cache
     if (rc == ERR_NONE)
         rc = keep_detail(made, details, IMAGE_USERS, NULL, err);
     if (rc == ERR_NONE)
-        rc = keep_detail(made, details, IMAGE_LAYERS, cache, err);
+        rc = keep_detail(made, details, STACK_LIST, cache, err);
     if (rc == ERR_NONE)
         rc = keep_files(job, made, err);
-    if (rc != ERR_NONE)
-        return rc;
-    *bytes = os_folder_bytes(job->result, SIZE_MAX);
-    return os_folder_sync(job->result, err);
+    if (rc == ERR_NONE && cache != NULL)
+        rc = take_built_layers(job, err);
+    if (rc == ERR_NONE)
+        rc = image_layers_finish(job, bytes, err);
+    return rc == ERR_NONE ? os_folder_sync(job->result, err) : rc;
 }
 
 /* ---- images of shared layers ---- */
@@ -121,8 +135,7 @@ static int run_program(struct job *job, const struct job_command *command, struc
                    cause[0] != '\0' ? cause : "the pull has failed");
 }
 
-/* Runs @command among the layers, and keeps what it leaves in its folder @name. No hard link could
- * lead from there to the job's own folder, which is another mount in the sandbox. */
+/* Runs @command among the layers, and keeps what it leaves in its folder @name. */
 static int make_of_layers(struct job *job, struct job_command command, const char *name,
                           uint64_t *bytes, struct err *err)
 {
@@ -255,7 +268,6 @@ static int pull_bases(struct job *job, struct err *err)
     return rc;
 }
 
-/* The image's files are hard links to those of buildah's layers, so they are made in the cache. */
 int job_build_image(struct job *job, uint64_t *bytes, struct err *err)
 {
     const struct job_order *order = job->order;

@@ -44,6 +44,15 @@ bool results_log(const char *state_dir, const char *id, char path[PATH_MAX])
 
 /* ---- records ---- */
 
+static bool has_all_folders(const char *result)
+{
+    struct stack stack;
+    int rc = os_stack_open(result, &stack, NULL);
+
+    os_stack_close(&stack);
+    return rc == ERR_NONE;
+}
+
 static bool read_record(const char *state_dir, const char *id, struct result_info *info)
 {
     char path[PATH_MAX];
@@ -62,8 +71,8 @@ static bool read_record(const char *state_dir, const char *id, struct result_inf
     snprintf(info->cause, sizeof info->cause, "%s", at + (*at == ' '));
     if (!text_starts_with(text, "ready "))
         return true;
-    info->ready = results_folder(state_dir, id, path) && access(path, F_OK) == 0;
-    if (!info->ready) /* somebody has removed the folder */
+    info->ready = results_folder(state_dir, id, path) && has_all_folders(path);
+    if (!info->ready) /* somebody has removed one */
         *info = (struct result_info){0};
     return info->ready;
 }

@@ -4,7 +4,7 @@
  *   records/ID    how the last job ended: "ready|failed BYTES MILLISECONDS TIME [CAUSE]"
  *   notes/ID      the dependencies that the build has declared (os_reuse.h)
  *   images/ID/    the configuration of an image (agent/supervisor/image/interface.h)
- *   shared/NAME/  a layer of pulled or received images (agent/supervisor/image/os_layers.h)
+ *   shared/NAME/  a layer of images (agent/supervisor/overlay/os_stack.h)
  *   recent-images the images that each workload has run last (os_recent_images.h)
  *   logs/ID       the output of the last job
  *   caches/NAME/  $HOME of the builds of one app, for compiler and module caches
@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/supervisor/overlay/os_stack.h"
 #include "proto/base/err.h"
 
 #define RESULTS_ID_MAX 128 /* bytes of an id, terminating zero included */
@@ -31,8 +32,8 @@
 #define RESULTS_NOTES "notes"
 #define RESULTS_LAYERS "layers"
 #define RESULTS_LAYERS_IDLE_S (7 * 24 * 3600) /* for which those of a removed workload stay */
-#define RESULTS_IMAGES "images"
-#define RESULTS_SHARED "shared"
+#define RESULTS_IMAGES STACK_DETAILS
+#define RESULTS_SHARED STACK_SHARED
 #define RESULTS_RECEIVED "received" /* from another Pi */
 #define RESULTS_CACHE_BYTES (UINT64_C(1) << 30)
 

@@ -21,19 +21,22 @@ struct sweep {
     bool keeps_recent;
 };
 
-/* An image has hard links to its files, so a layer that is missed here is only fetched again. */
-static void list_used(void *context, const char *id, const struct result_info *info)
+/* A result without a record counts too, because a program may still run from it. */
+static int list_used(void *context, const struct tree_entry *result, struct err *err)
 {
     struct sweep *sweep = context;
-    char details[PATH_MAX], path[PATH_MAX];
-    struct text names;
+    struct text names = {0};
+    char path[PATH_MAX];
+    int rc = results_folder(sweep->state_dir, result->name, path)
+                 ? os_stack_read_names(path, &names, err)
+                 : err_set(err, ERR_LIMIT, "state_dir is too long");
 
-    if (!info->ready || !results_path(sweep->state_dir, RESULTS_IMAGES, id, details) ||
-        os_path_format(path, NULL, "%s/" IMAGE_LAYERS, details) != ERR_NONE ||
-        os_file_read(AT_FDCWD, path, 0, IMAGE_CONFIG_MAX, &names, NULL) != ERR_NONE)
-        return;
-    text_put(&sweep->used, "\n%s", names.data);
+    if (names.size > 0)
+        text_put(&sweep->used, "\n%s", names.data);
     text_free(&names);
+    if (sweep->used.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return rc == ERR_NONE ? WALK_SKIP : rc;
 }
 
 static bool is_kept(const struct sweep *sweep, const struct tree_entry *layer)
@@ -71,19 +74,21 @@ static int visit_layer(void *context, const struct tree_entry *layer, struct err
 int unused_layers_remove(const char *state_dir, struct err *err)
 {
     struct sweep sweep = {.state_dir = state_dir};
+    char results[PATH_MAX];
     uint64_t size, usable;
     int rc = os_folder_space(state_dir, &size, &usable, err);
 
     if (rc != ERR_NONE)
         return rc;
-    if (!results_path(state_dir, RESULTS_SHARED, NULL, sweep.folder))
+    if (!results_path(state_dir, RESULTS_SHARED, NULL, sweep.folder) ||
+        !results_folder(state_dir, NULL, results))
         return err_set(err, ERR_LIMIT, "state_dir is too long");
     if (access(sweep.folder, F_OK) != 0) /* this Pi has never had an image */
         return ERR_NONE;
     sweep.keeps_recent = usable >= size / AMPLE_PART || usable >= IMAGE_BYTES_MAX;
-    results_list(state_dir, list_used, &sweep);
-    rc = sweep.used.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-                           : os_folder_walk_path(sweep.folder, 0, visit_layer, &sweep, err);
+    rc = os_folder_walk_path(results, 0, list_used, &sweep, err);
+    if (rc == ERR_NONE)
+        rc = os_folder_walk_path(sweep.folder, 0, visit_layer, &sweep, err);
     text_free(&sweep.used);
     return rc;
 }
