@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from images import PUBLISHED, ROOT, Bench, flock, images, make_large_layer, time_until
+from images import PODMAN_URL, ROOT, Bench, flock, images, make_large_layer, time_until
 from report import SMOKE, Report, median, parse_options, run_main
 from test_image_updates import HOST, WITH_TLS, UpdateTest
 
@@ -65,8 +65,7 @@ class Deploy(Bench, UpdateTest):
             return False
 
     def serves_by_hand(self, version: str) -> bool:
-        return self.flock.inside("pi2", "curl", "-s", "--noproxy", "*",
-                                 f"http://{flock.ADDRESS['client']}:{PUBLISHED}/",
+        return self.flock.inside("pi2", "curl", "-s", "--noproxy", "*", PODMAN_URL,
                                  check=False).stdout == version
 
     def deploy_by_hand(self, folder: Path) -> None:

@@ -25,8 +25,10 @@ from report import PATIENCE, SMOKE, Report, median, parse_options, run_main  # n
 
 POLL_S = 0.002
 PUBLISHED = 8080
+PODMAN_URL = f"http://{flock.ADDRESS['client']}:{PUBLISHED}/"
 QUIET_CONFIG = images.NGINX_CONFIG.replace("/var/log/nginx/access.log", "off").replace(
     "listen 80;", "listen 80; location /fixed { return 200 1; }")
+QUIET = images.Layer().file("/etc/nginx/nginx.conf", QUIET_CONFIG)
 PLAIN = """apiVersion: covey.dev/v1
 kind: Workload
 metadata: {name: plain}
@@ -190,8 +192,7 @@ class Bench(ImageTest):
         self.flock.apply({"apps/plain/plain.yaml": PLAIN})
         self.run_podman("web")
         time_until(self.answers_podman, lambda: None)
-        urls = (self.locate("web"), self.locate("plain"),
-                f"http://{flock.ADDRESS['client']}:{PUBLISHED}/")
+        urls = self.locate("web"), self.locate("plain"), PODMAN_URL
         for what, path, options in (("kept alive", "fixed", ()), ("for a file", "", ()),
                                     ("with new connections", "fixed", ("-H", "Connection: close"))):
             rates = [[self.count_requests(url + path, *options) for url in urls]
@@ -203,10 +204,12 @@ class Bench(ImageTest):
         self.podman("rm", "--force", "web")
 
     def locate(self, app: str) -> str:
-        return f"http://{self.pi1.address}:{self.pi1.instances(app)[f'{app}.0']['ports']['http']}/"
+        home = self.home(app)
+        return f"http://{home.address}:{home.instances(app)[f'{app}.0']['ports']['http']}/"
 
     def count_requests(self, url: str, *options: str) -> float:
-        said = self.flock.inside("pi2", "wrk", "-t1", "-c16", "-d1s", *options, url).stdout
+        other = self.flock.other(self.home("web")).name
+        said = self.flock.inside(other, "wrk", "-t1", "-c16", "-d1s", *options, url).stdout
         assert "Non-2xx" not in said, said
         return float(re.search(r"Requests/sec:\s+(\S+)", said)[1])
 
@@ -247,8 +250,7 @@ class Bench(ImageTest):
     def measure(self, report: Report) -> None:
         self.measure_power_cut(report)
         self.start_podman_host()
-        quiet = images.Layer().file("/etc/nginx/nginx.conf", QUIET_CONFIG)
-        self.name = self.registry.push("nginx:1", images.nginx().changed(quiet))
+        self.name = self.registry.push("nginx:1", images.nginx().changed(QUIET))
         self.image("add", "web", self.name, "--node", "pi1", "--publish", f"{PUBLISHED}:80")
         self.podman("pull", "--tls-verify=false", self.name.removeprefix("http://"))
         try:
@@ -304,12 +306,22 @@ class LayersBench(Bench):
         self.podman("rm", "--force", "web")
         report.add(f"{title}: a new image is on two hosts and answers", ours, "s", peer=theirs)
 
+    def measure_file_requests(self, report: Report, title: str) -> None:
+        time_until(self.answers_podman, lambda: self.run_podman("web"))
+        url = self.locate("web")
+        ratios = [self.count_requests(url) / self.count_requests(PODMAN_URL)
+                  for _ in range(2 * self.rounds)]
+        self.podman("rm", "--force", "web")
+        report.add(f"{title}: requests a second for a file, against podman, median", median(ratios),
+                   "", least=1, samples=ratios)
+
     def measure_image(self, report: Report, title: str, base: images.Image) -> None:
         folders = self.pi1.state / "builds", self.flock.folder / "podman/root"
         before = [self.measure_mib(folder) for folder in folders]
         self.publish(f"{title}:1", base)
         self.measure_first_pull(report, title)
         self.measure_start(report, f"{title}: ")
+        self.measure_file_requests(report, title)
         for number in range(4):
             self.publish(f"{title}{number}:1", base)
             self.image("add", f"{title}{number}", self.name)
@@ -332,11 +344,10 @@ class LayersBench(Bench):
 
     def measure(self, report: Report) -> None:
         self.start_podman_host()
-        small = images.nginx().changed(images.python())
+        small = images.nginx().changed(images.python(), QUIET)
         try:
             self.measure_image(report, "small", small)
             if self.rounds > 1:
-                self.rounds = 1
                 self.measure_image(report, "large", small.changed(make_large_layer()))
         finally:
             self.podman("rm", "--force", "--time=0", "--all")

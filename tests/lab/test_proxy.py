@@ -25,7 +25,8 @@ PORTS = [{"port": 8080, "workload": "api", "targetPort": "http"},
          {"port": 9101, "address": ADDRESS["client"]}]
 # No valid document is known that HAProxy rejects: this one finds a wrong word beside one name.
 PICKY = """#!/bin/sh
-[ "$1" = -c ] && grep -q unloved "$3/haproxy.cfg" && echo nonsense >>"$3/haproxy.cfg"
+[ "$1" != -c ] || cd "$3"
+grep -q unloved haproxy.cfg && echo nonsense >>haproxy.cfg
 exec /usr/sbin/haproxy "$@"
 """
 LOAD = ROOT / "tests/lib/http_load.py"

@@ -163,8 +163,8 @@ static int try_certificates(const char *folder, const char *former,
     return rc == ERR_NONE ? validate_config(folder, CONFIG_FILE, err) : rc;
 }
 
-int os_config_write(const char *folder, const char *former, uint32_t number,
-                    const struct proxy_config *config, struct err *err)
+int os_config_write(const char *folder, uint32_t number, const struct proxy_config *config,
+                    struct err *err)
 {
     int rc = write_socket(folder, number, err);
 
@@ -174,8 +174,14 @@ int os_config_write(const char *folder, const char *former, uint32_t number,
         rc = write_file(folder, proxy_file_name((enum proxy_file)i), config->files[i].data, err);
     for (size_t i = 0; i < config->certificate_count && rc == ERR_NONE; i++)
         rc = write_file(folder, config->certificates[i].name, config->certificates[i].text, err);
-    if (rc == ERR_NONE)
-        rc = validate_config(folder, CONFIG_FILE, err);
+    return rc;
+}
+
+int os_config_check(const char *folder, const char *former, const struct proxy_config *config,
+                    struct err *err)
+{
+    int rc = validate_config(folder, CONFIG_FILE, err);
+
     return rc == ERR_INVALID && config->certificate_count > 0
                ? try_certificates(folder, former, config, err)
                : rc;

@@ -1,14 +1,12 @@
 #include "agent/network/proxy/os_haproxy.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/network/proxy/os_config.h"
@@ -21,11 +19,12 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
 
 #define PATH_MAX_BYTES 4096
 #define START_MS 20000           /* timeout for a new HAProxy to answer */
 #define RETIRE_MS 5000           /* timeout for a replaced one to stop accepting */
-#define POLL_MS 10               /* interval between checks of a process */
+#define POLL_MS 3                /* interval between checks of a process */
 #define NFT_MS 5000              /* timeout for nft */
 #define DRAIN_MS 3600000         /* how long streams last once their access is revoked */
 #define EVICT_MS 1000            /* time for a HAProxy to exit when too many are left */
@@ -71,13 +70,6 @@ static void format_folder(const struct os_haproxy *proxy, uint32_t number,
 }
 
 /* ---- files ---- */
-
-static int make_folder(const char *path, struct err *err)
-{
-    if (mkdir(path, 0700) != 0 && errno != EEXIST)
-        return err_errno(err, ERR_IO, errno, "create the folder %s", path);
-    return ERR_NONE;
-}
 
 static void remove_folder(const struct os_haproxy *proxy, uint32_t number)
 {
@@ -190,32 +182,49 @@ static void limit_requests(const struct os_haproxy *proxy, const struct proxy_co
     text_free(&before);
 }
 
-/* Starts the next HAProxy. clean_up_shim then retires the current one. */
-static int reload_haproxy(struct os_haproxy *proxy, const struct proxy_target *target,
+/* Sets *@next to the shim of the HAProxy @number, once that answers. */
+static int launch_haproxy(struct os_haproxy *proxy, uint32_t number,
+                          const struct proxy_config *config, bool checks, struct os_shim **next,
                           struct err *err)
 {
     char folder[PATH_MAX_BYTES + 16];
     char former[PATH_MAX_BYTES + 16];
-    uint32_t number = proxy->number + 1;
-    struct os_shim *next = NULL;
     int rc;
 
+    *next = NULL;
     format_folder(proxy, number, folder);
     format_folder(proxy, proxy->number, former);
-    rc = make_folder(folder, err);
+    rc = os_folder_make(folder, 0700, 0700, err);
     if (rc == ERR_NONE)
-        rc = os_config_write(folder, former, number, &target->config, err);
+        rc = os_config_write(folder, number, config, err);
+    if (rc == ERR_NONE && checks)
+        rc = os_config_check(folder, former, config, err);
     if (rc == ERR_NONE)
-        rc = start_haproxy(proxy, number, target->config.structure, &next, err);
+        rc = start_haproxy(proxy, number, config->structure, next, err);
     if (rc == ERR_NONE)
-        rc = wait_until_ready(proxy, number, next, err);
+        rc = wait_until_ready(proxy, number, *next, err);
     if (rc != ERR_NONE) {
-        if (next != NULL)
-            (void)os_shim_stop(next, SIGKILL, 0, NULL);
-        os_shim_close(next);
+        if (*next != NULL)
+            (void)os_shim_stop(*next, SIGKILL, 0, NULL);
+        os_shim_close(*next);
         remove_folder(proxy, number);
-        return rc;
     }
+    return rc;
+}
+
+/* Starts the next HAProxy. clean_up_shim then retires the current one. A check takes as long as a
+ * start, so it only follows a failed one: it finds the cause, or leaves out a bad certificate. */
+static int reload_haproxy(struct os_haproxy *proxy, const struct proxy_target *target,
+                          struct err *err)
+{
+    uint32_t number = proxy->number + 1;
+    struct os_shim *next;
+    int rc = launch_haproxy(proxy, number, &target->config, false, &next, err);
+
+    if (rc != ERR_NONE && rc != ERR_TIMEOUT)
+        rc = launch_haproxy(proxy, ++number, &target->config, true, &next, err);
+    if (rc != ERR_NONE)
+        return rc;
     if (proxy->shim != NULL) {
         os_replaced_add(&proxy->replaced, proxy->folder, proxy->number, &proxy->slots);
         limit_requests(proxy, &target->config);
@@ -236,13 +245,19 @@ static uint32_t parse_number(const struct shim_record *record)
     return (uint32_t)strtoul(record->instance + strlen(INSTANCE), NULL, 10);
 }
 
+/* One without a socket has not started yet, and may never, so the one before it still serves. */
 static void find_newest(void *context, enum os_shim_found how, const struct shim_record *record)
 {
     struct os_haproxy *proxy = context;
+    unsigned number = parse_number(record);
+    char socket[PATH_MAX];
 
-    if (how != OS_SHIM_FOUND_ALIVE || parse_number(record) <= proxy->number)
+    if (how != OS_SHIM_FOUND_ALIVE || number <= proxy->number ||
+        os_path_format(socket, NULL, "%s/%u/%u" OS_RUNTIME_SOCKET, proxy->folder, number, number) !=
+            ERR_NONE ||
+        access(socket, F_OK) != 0)
         return;
-    proxy->number = parse_number(record);
+    proxy->number = number;
     proxy->structure = record->generation;
 }
 
@@ -355,7 +370,7 @@ int os_haproxy_open(const char *shim, const char *run_dir, struct os_haproxy **r
              proxy->folder);
     proxy->shims =
         (struct os_shims){.program = shim, .run_dir = proxy->folder, .log_dir = proxy->log};
-    rc = make_folder(proxy->folder, err);
+    rc = os_folder_make(proxy->folder, 0700, 0700, err);
     if (rc == ERR_NONE)
         rc = os_shim_prepare(&proxy->shims, err);
     if (rc != ERR_NONE) {
@@ -489,25 +504,9 @@ static int update_slots(struct os_haproxy *proxy, const struct proxy_slots *slot
 int os_haproxy_read_stats(const struct os_haproxy *proxy, struct proxy_stats *stats,
                           struct err *err)
 {
-    struct text stat = {0};
-    struct text table = {0};
-    int rc;
-
     if (proxy->shim == NULL)
         return err_set(err, ERR_NOTFOUND, "HAProxy is not running");
-    rc = os_runtime_send(proxy->folder, proxy->number, "show stat -1 2 -1\n", &stat, err);
-    if (rc == ERR_NONE)
-        rc = os_runtime_send(proxy->folder, proxy->number, "show table " PROXY_SPANS_TABLE "\n",
-                             &table, err);
-    if (rc == ERR_NONE) {
-        rc = proxy_stats_read(stat.data, table.data, stats);
-        if (rc != ERR_NONE)
-            err_set(err, rc, "read HAProxy's statistics: %s", err_text(rc));
-    }
-    stats->process = proxy->number;
-    text_free(&stat);
-    text_free(&table);
-    return rc;
+    return os_runtime_read_stats(proxy->folder, proxy->number, stats, err);
 }
 
 /* Removes the redirection rules and stops HAProxy gracefully. */
@@ -551,11 +550,13 @@ static int apply_tcp(struct os_haproxy *proxy, const struct proxy_target *target
     if (proxy->shim != NULL && proxy->structure == target->config.structure)
         rc = update_slots(proxy, &target->slots, err);
     if (rc != ERR_NONE) {
+        uint32_t former = proxy->number;
+
         evict_oldest(proxy);
         rc = reload_haproxy(proxy, target, err);
         scan_shims(proxy, clean_up_shim);
         if (rc == ERR_NONE)
-            wait_until_retired(proxy, proxy->number - 1);
+            wait_until_retired(proxy, former);
     }
     if (os_replaced_update(&proxy->replaced, proxy->folder, &proxy->slots, &target->slots))
         scan_shims(proxy, clean_up_shim);

@@ -113,3 +113,24 @@ int os_runtime_send(const char *proxy, uint32_t number, const char *commands, st
         text_free(&answers);
     return rc;
 }
+
+int os_runtime_read_stats(const char *folder, uint32_t number, struct proxy_stats *stats,
+                          struct err *err)
+{
+    struct text stat = {0};
+    struct text table = {0};
+    int rc;
+
+    rc = os_runtime_send(folder, number, "show stat -1 2 -1\n", &stat, err);
+    if (rc == ERR_NONE)
+        rc = os_runtime_send(folder, number, "show table " PROXY_SPANS_TABLE "\n", &table, err);
+    if (rc == ERR_NONE) {
+        rc = proxy_stats_read(stat.data, table.data, stats);
+        if (rc != ERR_NONE)
+            err_set(err, rc, "read HAProxy's statistics: %s", err_text(rc));
+    }
+    stats->process = number;
+    text_free(&stat);
+    text_free(&table);
+    return rc;
+}

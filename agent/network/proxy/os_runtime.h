@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 
+#include "agent/network/proxy/plan/stats.h"
 #include "proto/base/err.h"
 #include "proto/base/text.h"
 
@@ -14,5 +15,9 @@
  * does not know an object that a command names, because it runs another configuration). */
 int os_runtime_send(const char *proxy, uint32_t number, const char *commands, struct text *answer,
                     struct err *err);
+
+/* Errors: as os_runtime_send and proxy_stats_read. */
+int os_runtime_read_stats(const char *folder, uint32_t number, struct proxy_stats *stats,
+                          struct err *err);
 
 #endif

@@ -125,7 +125,8 @@ static int write_config(const char *name, const char *more, char *good, char *sh
     snprintf(former, sizeof former, "%s/1", certificates);
     snprintf(path, sizeof path, "%s/%s", certificates, name);
     assert_int_equal(mkdir(path, 0700), 0);
-    rc = os_config_write(path, former, 1, &config, err);
+    assert_int_equal(os_config_write(path, 1, &config, err), ERR_NONE);
+    rc = os_config_check(path, former, &config, err);
     if (rc == ERR_NONE)
         os_config_read_rejection(path, err);
     snprintf(path, sizeof path, "%s/%s/tls.lst", certificates, name);

@@ -110,7 +110,8 @@ static void check_routes(uint64_t seed)
     assert_int_equal(proxy_slots_make(&plan, NULL, "12:00", &slots), ERR_NONE);
     assert_int_equal(proxy_config_make(&plan, &slots, &config), ERR_NONE);
     assert_non_null(mkdtemp(folder));
-    if (os_config_write(folder, folder, 1, &config, &err) != ERR_NONE)
+    if (os_config_write(folder, 1, &config, &err) != ERR_NONE ||
+        os_config_check(folder, folder, &config, &err) != ERR_NONE)
         fail_msg("seed %u, in %s: %s", (unsigned)seed, folder, err.text);
     assert_int_equal(child_call((const char *const[]){"rm", "-r", folder, NULL}, "", RM_MS, NULL),
                      ERR_NONE);
