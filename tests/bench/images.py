@@ -24,6 +24,8 @@ from proc import list_descendants  # noqa: E402
 from report import PATIENCE, SMOKE, Report, median, parse_options, run_main  # noqa: E402
 
 POLL_S = 0.002
+# A request that HAProxy holds is tried again only after half a second, so a new one is faster.
+ATTEMPT_S = 5 if SMOKE else 0.01
 PUBLISHED = 8080
 PODMAN_URL = f"http://{flock.ADDRESS['client']}:{PUBLISHED}/"
 QUIET_CONFIG = images.NGINX_CONFIG.replace("/var/log/nginx/access.log", "off").replace(
@@ -87,7 +89,7 @@ class Bench(ImageTest):
 
     def answers(self, host: str, address: tuple[str, int]) -> bool:
         with self.flock.socket(host, socket.AF_INET) as link, contextlib.suppress(OSError):
-            link.settimeout(5)
+            link.settimeout(ATTEMPT_S)
             link.connect(address)
             link.sendall(b"GET / HTTP/1.0\r\n\r\n")
             return b" 200 " in link.recv(100)
