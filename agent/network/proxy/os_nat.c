@@ -187,7 +187,8 @@ int os_nat_apply(const char *folder, const char *interface, const struct proxy_u
         rc = child_call(argv, udp->rules.data, NFT_MS, err);
     if (rc == ERR_NONE && needed)
         rc = set_forwarding(folder, interface, true, err);
-    if (rc == ERR_NONE && (needed || applied->target_count > 0))
+    /* Listing the flows takes tens of milliseconds, and none is stale without a target. */
+    if (rc == ERR_NONE && udp->target_count + applied->target_count > 0)
         rc = os_nat_delete_flows(is_outdated, &(struct change){applied, udp}, err);
     if (rc == ERR_NONE)
         rc = remember(udp, applied, err);
