@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "agent/network/proxy/os_config.h"
-#include "agent/network/proxy/os_nat.h"
 #include "agent/network/proxy/os_replaced.h"
 #include "agent/network/proxy/os_runtime.h"
 #include "agent/network/proxy/os_stalled.h"
@@ -46,7 +45,6 @@ struct os_haproxy {
     uint64_t structure;       /* proxy_config.structure that it was started with */
     struct proxy_slots slots; /* as last applied; rows is NULL if unknown */
     struct text rules;        /* as last applied; data is NULL if unknown */
-    struct proxy_udp udp;     /* likewise */
     bool has_bridge_rules;    /* proxy_rules_bridge was tried */
     struct os_stalled stalled;
     struct os_replaced replaced;
@@ -394,7 +392,6 @@ void os_haproxy_close(struct os_haproxy *proxy)
     os_shim_close(proxy->shim);
     proxy_slots_free(&proxy->slots);
     text_free(&proxy->rules);
-    proxy_udp_free(&proxy->udp);
     free(proxy);
 }
 
@@ -443,7 +440,6 @@ void os_haproxy_forget_rules(struct os_haproxy *proxy)
 {
     proxy->has_bridge_rules = false;
     text_free(&proxy->rules);
-    text_free(&proxy->udp.rules);
 }
 
 bool os_haproxy_check_stalled(struct os_haproxy *proxy, struct proxied *proxied)
@@ -538,7 +534,7 @@ static void wait_until_retired(const struct os_haproxy *proxy, uint32_t number)
         poll(NULL, 0, POLL_MS);
 }
 
-static int apply_tcp(struct os_haproxy *proxy, const struct proxy_target *target, struct err *err)
+int os_haproxy_apply(struct os_haproxy *proxy, const struct proxy_target *target, struct err *err)
 {
     char folder[PATH_MAX_BYTES + 16];
     int rc;
@@ -574,14 +570,4 @@ static int apply_tcp(struct os_haproxy *proxy, const struct proxy_target *target
     if (rc == ERR_NONE)
         os_config_read_rejection(folder, err);
     return rc;
-}
-
-int os_haproxy_apply(struct os_haproxy *proxy, const struct proxy_target *target, struct err *err)
-{
-    struct err udp_err = {0};
-    int udp_rc =
-        os_nat_apply(proxy->folder, target->interface, &target->udp, &proxy->udp, &udp_err);
-    int rc = apply_tcp(proxy, target, err);
-
-    return rc == ERR_NONE && udp_rc != ERR_NONE ? err_set(err, udp_rc, "%s", udp_err.text) : rc;
 }

@@ -27,7 +27,7 @@ struct proxy_target {
     struct proxy_config config;
     struct proxy_slots slots;
     struct text rules;
-    struct proxy_udp udp;  /* applied first, even if the rest fails */
+    struct proxy_udp udp;  /* uv_nat.h applies it first */
     const char *interface; /* that clients arrive on; borrowed */
 };
 

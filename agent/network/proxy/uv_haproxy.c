@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include "agent/network/proxy/os_stalled.h"
+#include "agent/network/proxy/uv_nat.h"
 #include "agent/runtime/uv_worker.h"
 #include "proto/base/backoff.h"
 
@@ -42,6 +43,8 @@ struct uv_haproxy {
     bool busy;
     bool changed; /* @target is newer than the job's copy */
     struct proxy_target target;
+    struct uv_nat *nat; /* each target passes it first */
+    struct err nat_err; /* its last result */
 
     /* The worker thread owns these while a job runs. */
     struct worker_job job;
@@ -287,7 +290,9 @@ static void on_stalled_done(struct worker_job *job)
 
 static void on_retry(uv_timer_t *timer)
 {
-    submit_target(timer->data);
+    const struct uv_haproxy *proxy = timer->data;
+
+    uv_nat_repeat(proxy->nat);
 }
 
 static void schedule_retry(struct uv_haproxy *proxy)
@@ -313,6 +318,10 @@ static void on_apply_done(struct worker_job *job)
         submit_target(proxy);
         return;
     }
+    if (uv_nat_is_busy(proxy->nat)) /* another job follows */
+        return;
+    if (proxy->err.code == ERR_NONE && proxy->nat_err.code != ERR_NONE)
+        proxy->err = proxy->nat_err;
     if (proxy->err.code != ERR_NONE)
         schedule_retry(proxy);
     else
@@ -339,13 +348,27 @@ static void submit_target(struct uv_haproxy *proxy)
         schedule_retry(proxy);
 }
 
+static void on_nat_applied(void *context, struct proxy_target *target, const struct err *err)
+{
+    struct uv_haproxy *proxy = context;
+
+    proxy->nat_err = *err;
+    if (target != NULL) {
+        proxy_target_free(&proxy->target);
+        proxy->target = *target;
+        proxy->changed = true;
+    }
+    submit_target(proxy);
+}
+
 void uv_haproxy_restore_rules(struct uv_haproxy *proxy)
 {
-    if (proxy->busy)
+    if (proxy->busy || uv_nat_is_busy(proxy->nat))
         return;
+    uv_nat_forget_rules(proxy->nat);
     os_haproxy_forget_rules(proxy->proxy);
     if (!uv_is_active((uv_handle_t *)&proxy->retry))
-        submit_target(proxy);
+        uv_nat_repeat(proxy->nat);
 }
 
 bool uv_haproxy_adopted(const struct uv_haproxy *proxy)
@@ -360,12 +383,8 @@ const struct proxy_certificates *uv_haproxy_certificates(const struct uv_haproxy
 
 void uv_haproxy_set_target(struct uv_haproxy *proxy, struct proxy_target *target)
 {
-    proxy_target_free(&proxy->target);
-    proxy->target = *target;
-    *target = (struct proxy_target){0};
-    proxy->changed = true;
     proxy->retry_ms = RETRY_MIN_MS;
-    submit_target(proxy);
+    uv_nat_set_target(proxy->nat, target);
 }
 
 /* ---- creating and closing ---- */
@@ -406,6 +425,10 @@ int uv_haproxy_create(struct uv_loop_s *loop, const struct uv_haproxy_config *co
     rc = worker_create(loop, NULL, &proxy->drain_worker, err);
     if (rc != ERR_NONE)
         goto err_after_worker;
+    rc = uv_nat_create(loop, os_haproxy_shims(proxy->proxy)->run_dir, on_nat_applied, proxy,
+                       &proxy->nat, err);
+    if (rc != ERR_NONE)
+        goto err_after_drain_worker;
     uv_timer_init(loop, &proxy->retry);
     uv_timer_init(loop, &proxy->count);
     uv_timer_init(loop, &proxy->drain_timer);
@@ -416,8 +439,11 @@ int uv_haproxy_create(struct uv_loop_s *loop, const struct uv_haproxy_config *co
     *result = proxy;
     return ERR_NONE;
 
+err_after_drain_worker:
+    proxy->open++;
+    worker_stop(proxy->drain_worker, part_closed, proxy);
 err_after_worker:
-    proxy->open = 1;
+    proxy->open++;
     worker_stop(proxy->worker, part_closed, proxy);
     return rc;
 err_after_open:
@@ -437,7 +463,7 @@ void uv_haproxy_close(struct uv_haproxy *proxy)
     if (proxy == NULL)
         return;
     proxy->closing = true;
-    proxy->open = 6;
+    proxy->open = 7;
     stop_watching(proxy);
     uv_close((uv_handle_t *)&proxy->retry, on_timer_closed);
     uv_close((uv_handle_t *)&proxy->count, on_timer_closed);
@@ -445,6 +471,7 @@ void uv_haproxy_close(struct uv_haproxy *proxy)
     uv_close((uv_handle_t *)&proxy->stalled_timer, on_timer_closed);
     free(proxy->drain);
     proxy->drain = NULL;
+    uv_nat_close(proxy->nat, part_closed);
     worker_stop(proxy->drain_worker, part_closed, proxy);
     worker_stop(proxy->worker, part_closed, proxy);
 }
