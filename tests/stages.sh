@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # tests/run.sh sets the variables
 # The stages of tests/run.sh --ci, --all, --release and --search. They run one after the other,
-# because a compiler beside a lab test delays its real timers.
+# because a compiler beside a lab test delays its real timers. Only the linters run beside the builds.
 
 # What --ci adds to the default run. The list does not depend on what has changed.
 CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build.13,lintian.13,links} lab.previous_release lab.apps
@@ -94,6 +94,8 @@ prepare_stages() {
         "${SANITIZED_JOURNEYS[@]}" "${ON_DEBIAN_13[@]}" "${NOT_UNDER_QEMU[@]}"; do
         grep -qxF "$name" <<<"$known" || die "tests/stages.sh or schedule.txt lists $name, but there is no such test"
     done
+    tests/lint.sh >"$results/lint.log" 2>&1 &
+    linters=$!
     step "Fetching the programs that the journeys need"
     fetch_programs >/dev/null
     if [[ $mode == all ]]; then armhf_tests+=(tests/unit/all); fi
@@ -106,9 +108,10 @@ prepare_stages() {
 
 # ---- tests ----
 
-run_linters() {
+await_linters() {
     step "Linters"
-    if tests/lint.sh; then reports+=(--passed lint); else reports+=(--failed lint); fi
+    if wait "$linters"; then reports+=(--passed lint); else reports+=(--failed lint); fi
+    cat "$results/lint.log"
 }
 
 # test_system SYSTEM NAME...
@@ -152,10 +155,11 @@ test_armhf() {
 }
 
 run_ci_stages() {
-    run_linters
-    run_tests release -LE "$NOT_BY_DEFAULT"
-    step "Journeys"
-    run_tests release -R "$(name_pattern "${CI_JOURNEYS[@]}")"
+    local by_default
+    await_linters
+    step "The default tests and the journeys"
+    mapfile -t by_default < <(list_tests release -LE "$NOT_BY_DEFAULT")
+    run_tests release -R "$(name_pattern "${by_default[@]}" "${CI_JOURNEYS[@]}")"
     test_sanitizers
     if has_i386; then
         test_system 12-i386 "${CI_ON_32_BITS[@]}"
@@ -169,6 +173,7 @@ run_ci_stages() {
 # The journeys come first, because no other run has them and a failure there takes longest to fix.
 run_all_stages() {
     local on_32_bits=()
+    await_linters
     if has_i386; then
         mapfile -t on_32_bits < <(list_tests release -L "$ON_32_BITS" -LE "$NOT_ON_32_BITS")
         test_system 12-i386 "${on_32_bits[@]}" "${NOT_UNDER_QEMU[@]}"
@@ -180,7 +185,6 @@ run_all_stages() {
     test_system 13 "${ON_DEBIAN_13[@]}"
     test_sanitizers
     test_armhf unit portable
-    run_linters
 }
 
 # Prints the commit, followed by a hash of the changes since then if there are any.

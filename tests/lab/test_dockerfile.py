@@ -14,7 +14,8 @@ import debian_images as images
 import flock
 from debian_images import Layer
 from flock import run
-from image_lab import ARCHITECTURE, OCI, OWN_PLATFORM, answer, compute_digest, copy_image, list_folders
+from image_lab import (ARCHITECTURE, OCI, OWN_PLATFORM, answer, compute_digest, copy_image,
+                       list_folders)
 from test_agent_build import Case
 
 BASE = "FROM scratch AS base\nADD base.tar /\n"
