@@ -140,7 +140,7 @@ class NewCards(TwoPis):
     def replace_card(self, name, survivor):
         pis("off", name)
         pis("start", name)
-        on_pc(f"scp covey/provisioning/setup.sh covey/covey.tar.gz {name}: && "
+        on_pc(f"scp covey-*/provisioning/setup.sh covey-*/covey.tar.gz {name}: && "
               f"ssh {name} mkdir packages && scp {' '.join(map(str, packages()))} {name}:packages")
         type_in(HOME, f"ssh -t {name} sudo bash setup.sh --sudo-without-password")
         return type_in(HOME, f"ssh -n {survivor} sudo agentctl -q node replace {name} | "
