@@ -36,7 +36,7 @@ machine_released() {
 }
 
 # machine_make RELEASE PACKAGE: prints the folder of a Debian without covey, but with all that it
-# depends on, as the network would bring it.
+# depends on or recommends, as the network would bring it.
 machine_make() {
     local root folder archive code
     root=$(dirname "$(dirname "$(dirname "$(realpath "${BASH_SOURCE[0]}")")")")
@@ -58,7 +58,7 @@ machine_make() {
     cp /etc/resolv.conf "$folder/etc/"
     DEBIAN_FRONTEND=noninteractive chroot "$folder" apt-get satisfy -qq -y -o Dpkg::Use-Pty=0 \
         --no-install-recommends needrestart unattended-upgrades "$(dpkg-deb -f "$2" Depends)" \
-        "$(dpkg-deb -f "${2/covey_/covey-workloads_}" Depends)" >/dev/null 2>&1
+        "$(dpkg-deb -f "$2" Recommends)" "$(dpkg-deb -f "${2/covey_/covey-workloads_}" Depends)" >/dev/null 2>&1
     echo "$folder"
 }
 
