@@ -114,11 +114,11 @@ def install(file: Path) -> str:
     return result.stdout + result.stderr
 
 
-def push(to: str = "covey@127.0.0.1:flock.git") -> None:
+def push() -> None:
     run("git", "-C", WORK, "add", "-A")
     run("git", "-C", WORK, "-c", "user.name=c", "-c", "user.email=c@c.invalid", "commit", "-qm",
         "x", "--allow-empty")
-    run("git", "-C", WORK, "push", "-q", to, "main",
+    run("git", "-C", WORK, "push", "-q", "covey@127.0.0.1:flock.git", "main",
         env={**os.environ, "GIT_SSH_COMMAND": SSH})
 
 
@@ -385,13 +385,14 @@ class Packages(unittest.TestCase):
         witness = start_witness()
         self.addCleanup(witness.wait, WAIT_S)
         self.addCleanup(witness.terminate)
-        push(str(STATE / "flock.git"))
+        ctl("ssh-key", "add", f"{KEY}.pub")
+        push()
         eventually(lambda: ticker().get("state") == "ready" and has_address(), journal)
         with self.untouched(by):
             said = install(PACKAGE)
         self.assertIn("no workload was touched", said)
         figures[f"without supervision, {by}, ms"] = int(re.search(r"(\d+) ms without", said)[1])
-        push(str(STATE / "flock.git"))
+        push()
         head = run("git", "-C", WORK, "rev-parse", "HEAD").stdout.strip()
         ctl("--timeout", str(WAIT_S), "wait", "members=2", f"commit={head}")
 
