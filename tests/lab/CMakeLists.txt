@@ -98,7 +98,7 @@ covey_short_form(newer_debian Upgrade.test_1_the_join_and_the_status_say_what_di
 covey_short_form(system System.test_1_a_replaced_library_is_named_and_restarted)
 covey_short_form(report Report)
 covey_short_form(whole_commands Table config_set.refused config_set.disconnected
-  db_import.disconnected restore_undo.unanswered)
+  db_import.disconnected restore_undo.unanswered restore_undo.disconnected)
 covey_short_form(isolation Isolation.test_1_a_process_a_release_step_and_a_command_see_only_their_app)
 covey_short_form(lock Lock.test_3_networks_and_how_often)
 covey_short_form(data_verify Verify.test_1_the_first_copy_is_verified_and_damage_is_reported

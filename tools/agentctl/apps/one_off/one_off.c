@@ -176,8 +176,13 @@ static int serve_streams(struct client *c, int pause_ms, struct err *err)
         rc = serve_fifo(c, err);
     if (sends_directly(c) && s[INPUT].fd < 0)
         close_fifo(c);
-    for (int i = OUTPUT; i <= ERRORS && rc == ERR_NONE; i++)
+    for (int i = OUTPUT; i <= ERRORS && rc == ERR_NONE; i++) {
         rc = write_output(&s[i], err);
+        if (rc != ERR_NONE && c->command->needs_no_reader) {
+            s[i].size = 0;
+            rc = ERR_NONE;
+        }
+    }
     return rc;
 }
 

@@ -21,6 +21,9 @@ struct one_off {
      * must know by itself whether such an input is whole. */
     bool is_direct;
     bool has_terminal; /* .input and .output are one, and the command gets one too */
+    /* It goes on if its output cannot be written, as after a lost connection. Not for a command
+     * with an input, because that loss also looks like the input's end. */
+    bool needs_no_reader;
 };
 
 /* Returns when the command has ended and its output is written. *@status is then its exit status,

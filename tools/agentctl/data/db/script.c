@@ -56,6 +56,7 @@ int db_try_script(const struct context *context, const struct app_link *link,
     if (script->operation != NULL) {
         snprintf(operation, sizeof operation, "db %s %s", script->operation, link->app);
         run.operation = operation;
+        run.needs_no_reader = script->input < 0;
         if (option_given(context, "--yes"))
             argv[FIXED_WORDS] = "--yes";
     }

@@ -262,7 +262,8 @@ int survey_read_import(const struct context *context, struct part *part, struct 
     const char *script = part_is_folder(part) ? "" : tree_text(part->link.spec, "importTime");
     char app[NODE_NAME_MAX + 2] = {part->link.shared[0] != '\0' ? POINTS_SHARED_MARK : '\0'};
     const char *const argv[] = {"/bin/sh", "-c", script, "sh", app, NULL};
-    struct one_off command = {.workload = part->link.server, .argv = argv, .input = -1};
+    struct one_off command = {
+        .workload = part->link.server, .argv = argv, .input = -1, .needs_no_reader = true};
     char text[SPAN_TEXT] = "";
     int status = 0, rc;
 

@@ -9,6 +9,7 @@
 #include "tools/agentctl/data/points/undo.h"
 #include "tools/agentctl/data/restore/restore.h"
 #include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/nodes/backup_file.h"
 
 /* ---- orders about the data of this cluster ---- */
@@ -196,6 +197,15 @@ static int cmd_restore(const struct context *context, int argc, char **argv)
         return offsite_restore_identity(context, order.name);
     case ORDER_SHEET:
         return offsite_request_recover(context, order.name);
+    case ORDER_LIST:
+        return read_and_run(context, &order);
+    default:
+        break;
+    }
+    /* These print, and may take several steps, before an agent has all the work. An archive that is
+     * cut off does not unpack. */
+    os_hangup_ignore();
+    switch (order.kind) {
     case ORDER_SNAPSHOT:
         return restore_snapshot(context, &order, order.name);
     case ORDER_UNDO:

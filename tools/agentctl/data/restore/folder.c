@@ -6,7 +6,6 @@
 #include "agent/k3s/k3s.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/restore/restore.h"
-#include "tools/agentctl/lib/os_hangup.h"
 
 #define AGE_TEXT 24
 
@@ -118,7 +117,6 @@ static int plan_export(const struct restore_call *call, const struct listing_ite
 
     *plan = (struct folder_plan){item, RESTORE_FROM_BACKUP, .of = "the export"};
     data_note_database(call->context, item->workload, false);
-    os_hangup_ignore(); /* an archive that is cut off does not unpack */
     if (!order->is_dry &&
         data_import(call->context, item, data_unpack_archive, (void *)call->context, order->from,
                     &plan->source, err) != ERR_NONE)

@@ -9,7 +9,6 @@
 #include "tools/agentctl/data/db/db.h"
 #include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/data/restore/restore.h"
-#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/lib/wait.h"
 
 #define DATABASE_MS 60000 /* for a server that is ready to make the databases of its links */
@@ -134,7 +133,6 @@ static int carry_out(const struct restore_call *call, const struct listing_item 
     int status = 0;
 
     announce(call, item, rescues);
-    os_hangup_ignore(); /* the apps would stay on their empty databases */
     if (start_anew(call, item, &err) != ERR_NONE)
         return fail(&err);
     for (const struct rescue *r = rescues; r < rescues + call->desired->workload_count; r++)
