@@ -149,6 +149,8 @@ uint64_t node_number(const struct node *node);
 /* Each changes with what the node gives to the reverse proxy's plan, or to the network rules. */
 uint64_t node_proxy_number(const struct node *node);
 uint64_t node_policy_number(const struct node *node);
+/* Rises when a process of this node changes its state. */
+uint64_t node_processes_number(const struct node *node);
 uint64_t node_records_hash(const struct node *node); /* of the records of all members */
 
 /* Fills in the references of @workload for a one-off process @name that the node does not

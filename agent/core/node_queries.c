@@ -136,6 +136,11 @@ uint64_t node_number(const struct node *node)
     return node->number + node->flock.published;
 }
 
+uint64_t node_processes_number(const struct node *node)
+{
+    return node->work.processes_number;
+}
+
 uint64_t node_proxy_number(const struct node *node)
 {
     return node->proxy_number + node->work.endpoints_number;

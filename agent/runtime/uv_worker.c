@@ -170,8 +170,8 @@ static int add_job(struct worker *worker, struct worker_job *job, struct err *er
     worker->pending++;
     uv_mutex_lock(&worker->lock);
     push(&worker->todo, job);
-    uv_cond_signal(&worker->work);
     uv_mutex_unlock(&worker->lock);
+    uv_cond_signal(&worker->work); /* under the lock, the thread would wake only to wait for it */
     return ERR_NONE;
 }
 

@@ -145,6 +145,7 @@ void process_publish(struct work *work, struct process *process)
 
     if (state != process->shown) {
         process->shown = state;
+        work->processes_number++;
         if (state == VALUE_READY)
             file_rollback_note_ready(work, instance);
         work->endpoints_number += process->port_count > 0;

@@ -216,6 +216,7 @@ struct work {
     struct concern concern;        /* of the next update */
     struct concern unjudged;       /* of all updates of this settling */
     uint64_t examined;             /* counts the instances that were updated or judged */
+    uint64_t processes_number;     /* rises when a process here changes its state */
     uint64_t endpoints_number;     /* rises with the placement, and the ports in use here */
 };
 

@@ -77,7 +77,7 @@ static void on_checked(void *value)
 /* A new process may have mapped files in folders that are not watched yet. */
 static void start_check(struct updater *updater)
 {
-    uint64_t number = node_number(updater->self->node);
+    uint64_t number = node_processes_number(updater->self->node);
     struct check_task task = {updater, os_clock_now(), false};
 
     task.is_forced = number != updater->checked_number ||

@@ -36,7 +36,7 @@ struct updater {
     char result[VALUE_REASON_MAX]; /* its last line */
     struct os_outdated check;      /* the reader's, while .is_checking */
     bool is_checking;
-    uint64_t checked_number; /* node_number at the last reading of the processes */
+    uint64_t checked_number; /* node_processes_number at the last check */
     mono_t read_at;          /* the time of that reading */
     mono_t checked_at;
     struct outdated outdated; /* as of .checked_at */
