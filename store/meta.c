@@ -1,5 +1,7 @@
 /* Small facts by key. */
 
+#include <string.h>
+
 #include "store/db.h"
 
 static int check_key(const char *key, struct err *err)
@@ -102,4 +104,13 @@ int store_meta_list(struct store *store, const char *prefix, struct store_meta *
                 " ORDER BY key");
     query_text(&q, prefix);
     return query_list(&q, sizeof **list, read_meta, list, count, err, "list facts");
+}
+
+const struct store_meta *store_meta_find(const struct store_meta *list, size_t count,
+                                         const char *key)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(list[i].key, key) == 0)
+            return &list[i];
+    return NULL;
 }

@@ -240,4 +240,8 @@ int store_meta_get(struct store *store, const char *key, struct store_meta *meta
 int store_meta_list(struct store *store, const char *prefix, struct store_meta **list,
                     size_t *count, struct err *err);
 
+/* The entry of @key in such a list, or NULL. */
+const struct store_meta *store_meta_find(const struct store_meta *list, size_t count,
+                                         const char *key);
+
 #endif

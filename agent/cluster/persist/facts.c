@@ -329,13 +329,11 @@ const char *fact_subject(enum fact fact, const void *value)
     return is_written_singly ? name_of(fact, value, 0) : "";
 }
 
-/* Deletes the stored names that are not among @values. */
-static int delete_unlisted(struct store *store, enum fact fact, const void *values, size_t count,
-                           struct err *err)
+/* Deletes the names in @list that are not among @values. */
+static int delete_unlisted(struct store *store, enum fact fact, const struct store_meta *list,
+                           size_t stored, const void *values, size_t count, struct err *err)
 {
-    struct store_meta *list = NULL;
-    size_t stored = 0;
-    int rc = store_meta_list(store, facts[fact].key, &list, &stored, err);
+    int rc = ERR_NONE;
 
     for (size_t i = 0; i < stored && rc == ERR_NONE; i++) {
         const char *name = list[i].key + strlen(facts[fact].key);
@@ -345,15 +343,28 @@ static int delete_unlisted(struct store *store, enum fact fact, const void *valu
         if (at == count)
             rc = store_meta_set(store, list[i].key, NULL, 0, err);
     }
-    free(list);
     return rc;
+}
+
+static bool is_stored(const struct store_meta *list, size_t stored, const char *key,
+                      const void *value, size_t size)
+{
+    const struct store_meta *meta = store_meta_find(list, stored, key);
+
+    return meta != NULL && value != NULL && meta->size == size &&
+           memcmp(meta->value, value, size) == 0;
 }
 
 int fact_write(struct store *store, enum fact fact, const void *values, size_t count,
                struct err *err)
 {
-    int rc = facts[fact].whole ? delete_unlisted(store, fact, values, count, err) : ERR_NONE;
+    struct store_meta *list = NULL;
+    size_t stored = 0;
+    int rc =
+        facts[fact].whole ? store_meta_list(store, facts[fact].key, &list, &stored, err) : ERR_NONE;
 
+    if (rc == ERR_NONE)
+        rc = delete_unlisted(store, fact, list, stored, values, count, err);
     assert(is_list(fact) || count == 1);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
         const void *value = (const char *)values + i * facts[fact].size;
@@ -365,8 +376,11 @@ int fact_write(struct store *store, enum fact fact, const void *values, size_t c
             rc = facts[fact].encode(value, encoded, &len);
             value = len > 0 ? encoded : NULL;
         }
-        rc = rc != ERR_NONE ? err_set(err, rc, "store %s: %s", key, err_text(rc))
-                            : store_meta_set(store, key, value, len, err);
+        if (rc != ERR_NONE)
+            rc = err_set(err, rc, "store %s: %s", key, err_text(rc));
+        else if (!is_stored(list, stored, key, value, len))
+            rc = store_meta_set(store, key, value, len, err);
     }
+    free(list);
     return rc;
 }

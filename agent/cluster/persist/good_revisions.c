@@ -33,7 +33,7 @@ static int add_revision(struct store *store, const struct app *app, struct err *
     char key[STORE_KEY_MAX];
     int rc = good_revisions_read(store, app->name, &good, err);
 
-    if (rc != ERR_NONE || strcmp(good.commits[0], app->value.good) == 0)
+    if (rc != ERR_NONE)
         return rc;
     memmove(good.commits + 1, good.commits, sizeof good.commits - COMMIT_TEXT);
     memcpy(good.commits[0], app->value.good, COMMIT_TEXT);
@@ -41,6 +41,17 @@ static int add_revision(struct store *store, const struct app *app, struct err *
         good.count++;
     snprintf(key, sizeof key, PREFIX "%s", app->name);
     return store_meta_set(store, key, good.commits, good.count * COMMIT_TEXT, err);
+}
+
+static bool is_newest(const struct store_meta *list, size_t stored, const struct app *app)
+{
+    char key[STORE_KEY_MAX];
+    const struct store_meta *meta;
+
+    snprintf(key, sizeof key, PREFIX "%s", app->name);
+    meta = store_meta_find(list, stored, key);
+    return meta != NULL && meta->size >= COMMIT_TEXT &&
+           memcmp(meta->value, app->value.good, COMMIT_TEXT - 1) == 0;
 }
 
 static bool has_app(const struct app *apps, size_t count, const char *name)
@@ -61,12 +72,12 @@ int good_revisions_update(struct store *store, const struct app *apps, size_t co
     for (size_t i = 0; i < stored && rc == ERR_NONE; i++)
         if (!has_app(apps, count, list[i].key + strlen(PREFIX)))
             rc = store_meta_set(store, list[i].key, NULL, 0, err);
-    free(list);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
         bool is_app = name_valid(apps[i].name); /* not a part such as cluster.yaml */
 
-        if (is_app && apps[i].value.good[0] != '\0')
+        if (is_app && apps[i].value.good[0] != '\0' && !is_newest(list, stored, &apps[i]))
             rc = add_revision(store, &apps[i], err);
     }
+    free(list);
     return rc;
 }
