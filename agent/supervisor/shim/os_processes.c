@@ -69,18 +69,18 @@ pid_t shim_process_parent(pid_t pid)
     return read_stat(pid, &p) ? p.parent : 0;
 }
 
-/* The next process in @proc; false at the end. */
-static bool next_process(DIR *proc, struct process *p)
+/* The next process in @proc; 0 at the end. */
+static pid_t next_pid(DIR *proc)
 {
     struct dirent *entry;
 
     while ((entry = readdir(proc)) != NULL) {
         char *end;
         long pid = strtol(entry->d_name, &end, 10);
-        if (*end == '\0' && pid > 0 && read_stat((pid_t)pid, p))
-            return true;
+        if (*end == '\0' && pid > 0)
+            return (pid_t)pid;
     }
-    return false;
+    return 0;
 }
 
 /* Whether @p descends from @ancestor, by walking up. The chain is bounded: it may change underway.
@@ -105,8 +105,8 @@ unsigned shim_processes_signal(int signal)
 
     if (proc == NULL)
         return 0;
-    while (next_process(proc, &p)) {
-        if (p.pid == self || p.dead || !descends(p, self))
+    for (pid_t pid; (pid = next_pid(proc)) != 0;) {
+        if (pid == self || !read_stat(pid, &p) || p.dead || !descends(p, self))
             continue;
         count++;
         kill(p.pid, signal);
@@ -141,12 +141,14 @@ unsigned shim_processes_sweep(const struct shim_record *record, const char *dir)
     if (proc == NULL)
         return 0;
     snprintf(mark, sizeof mark, SHIM_MARK "=%s", dir);
-    while (next_process(proc, &p)) {
-        bool member = session && p.session == record->pid && p.ticks >= record->start_ticks;
-        if (p.dead || p.pid == getpid() || !(member || marked(p.pid, mark)))
+    for (pid_t pid; (pid = next_pid(proc)) != 0;) {
+        bool member = session && read_stat(pid, &p) && !p.dead && p.session == record->pid &&
+                      p.ticks >= record->start_ticks;
+        /* A zombie has no variables, and so no mark. */
+        if (!(member || marked(pid, mark)) || pid == getpid())
             continue;
         count++;
-        kill(p.pid, SIGKILL);
+        kill(pid, SIGKILL);
     }
     closedir(proc);
     return count;
