@@ -25,8 +25,18 @@ void quote_format(char *out, size_t size, const char *output)
 
 bool quote_has_marks(const char *text, size_t len)
 {
-    return len > 0 && (memmem(text, len, QUOTE_BEGIN, QUOTE_MARK_LEN) != NULL ||
-                       memmem(text, len, QUOTE_END, QUOTE_MARK_LEN) != NULL);
+    /* Both marks begin with the same byte, and memchr is much faster than memmem. */
+    for (size_t at = 0; at < len; at++) {
+        const char *found = memchr(text + at, QUOTE_BEGIN[0], len - at);
+
+        if (found == NULL)
+            break;
+        at = (size_t)(found - text);
+        if (starts_with_mark(found, len - at, QUOTE_BEGIN) ||
+            starts_with_mark(found, len - at, QUOTE_END))
+            return true;
+    }
+    return false;
 }
 
 bool quote_is_open(const char *text, size_t len)

@@ -1,5 +1,6 @@
 /* The results of builds and downloads on all nodes, and their logs, for agentctl builds. */
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -69,29 +70,60 @@ static void add_unused(void *context, const char *id, const struct result_info *
                                     info->ready ? "ready" : "failed", false, info->cause, info));
 }
 
+static json_t *describe_item(const struct api *api, const struct plan_item *item)
+{
+    const struct desired *desired = api->self->node != NULL ? node_desired(api->self->node) : NULL;
+    const struct desired_workload *w =
+        desired != NULL ? desired_workload(desired, item->workload) : NULL;
+    struct result_info info;
+    json_t *json;
+
+    (void)results_read(api->self->config->state_dir, item->id, &info);
+    json = item_json(item->id, item->workload, name_state(item), true,
+                     info.ready ? info.cause : item->shown.reason, &info);
+    if (item->job.is_running && item->awaits_peer)
+        json_object_set_new(json, "fromPeer", json_true());
+    if (w != NULL)
+        json_object_set_new(json, "app", json_string(w->app));
+    return json;
+}
+
+/* Adds those of the comma-separated @ids that no commit uses any more. */
+static void add_named_unused(struct listing *listing, const char *state_dir, const char *ids)
+{
+    char id[RESULTS_ID_MAX];
+    struct result_info info;
+
+    for (size_t len; *ids != '\0'; ids += len + (ids[len] == ',')) {
+        len = strcspn(ids, ",");
+        snprintf(id, sizeof id, "%.*s", (int)len, ids);
+        if (results_id_is_valid(id) && (results_read(state_dir, id, &info) || info.finished != 0))
+            add_unused(listing, id, &info);
+    }
+}
+
+/* A push asks twice a second, and only for what is unfinished or what it has been following. */
 json_t *api_answer_builds(struct api *api, const json_t *arguments, struct err *err)
 {
     struct listing listing = {&api->executor->builder, json_array()};
     const struct plan *plan = &listing.builder->plan;
     const char *state_dir = api->self->config->state_dir;
+    const char *ids = json_string_value(json_object_get(arguments, "unfinishedOr"));
 
-    (void)arguments;
     (void)err;
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
-        struct result_info info;
-        json_t *listed;
+        bool is_ready = strcmp(name_state(item), "ready") == 0;
 
-        if (is_listed(plan, i, item->id))
+        if (ids != NULL && is_ready && strstr(ids, item->id) == NULL)
             continue;
-        (void)results_read(state_dir, item->id, &info);
-        listed = item_json(item->id, item->workload, name_state(item), true,
-                           info.ready ? info.cause : item->shown.reason, &info);
-        if (item->job.is_running && item->awaits_peer)
-            json_object_set_new(listed, "fromPeer", json_true());
-        json_array_append_new(listing.items, listed);
+        if (!is_listed(plan, i, item->id))
+            json_array_append_new(listing.items, describe_item(api, item));
     }
-    results_list(state_dir, add_unused, &listing);
+    if (ids != NULL)
+        add_named_unused(&listing, state_dir, ids);
+    else
+        results_list(state_dir, add_unused, &listing);
     return json_pack("{s:o}", "items", listing.items);
 }
 
@@ -119,8 +151,13 @@ static void reply_builds(struct api *api, struct http_request *request, const js
 
 void api_get_builds(struct api *api, struct http_request *request)
 {
-    api_query_nodes(api, request, "builds", json_object(), http_query(request, "node"),
-                    reply_builds);
+    json_t *arguments = json_pack("{s:s*}", "unfinishedOr", http_query(request, "unfinishedOr"));
+
+    if (arguments != NULL)
+        api_query_nodes(api, request, "builds", arguments, http_query(request, "node"),
+                        reply_builds);
+    else
+        uv_http_text(request, 400, "expected ids, as agentctl builds lists them\n");
 }
 
 /* ---- a log ---- */

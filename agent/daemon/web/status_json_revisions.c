@@ -30,7 +30,11 @@ json_t *status_json_revisions(const struct status *status)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < status->revision_count; i++)
-        json_array_append_new(list, revision_json(&status->revisions[i]));
+    for (size_t i = 0; i < status->revision_count; i++) {
+        const struct status_revision *r = &status->revisions[i];
+
+        if (!status->is_brief || r->count > 0 || r->behind != NULL)
+            json_array_append_new(list, revision_json(r));
+    }
     return list;
 }

@@ -171,6 +171,10 @@ struct git_part {
 int git_read_part(const struct git_repo *repo, const char *commit, const struct git_part *part,
                   struct git_tree **tree, struct err *err);
 
+/* git_read_part for the one app @app. */
+int git_read_app(const struct git_repo *repo, const char *commit, const char *app,
+                 struct git_tree **tree, struct err *err);
+
 /* ERR_INVALID if @commit has a submodule below apps/ that @before ("" for nothing) lacks. In a
  * source folder, a build would find it empty. */
 int git_refuse_submodules(const struct git_repo *repo, const char *before, const char *commit,

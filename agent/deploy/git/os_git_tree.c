@@ -133,6 +133,17 @@ int git_read_tree(const struct git_repo *repo, const char *commit, struct git_tr
     return git_read_part(repo, commit, NULL, tree, err);
 }
 
+static bool is_named(const void *name, const char *app)
+{
+    return strcmp(name, app) == 0;
+}
+
+int git_read_app(const struct git_repo *repo, const char *commit, const char *app,
+                 struct git_tree **tree, struct err *err)
+{
+    return git_read_part(repo, commit, &(struct git_part){is_named, app}, tree, err);
+}
+
 int git_read_part(const struct git_repo *repo, const char *commit, const struct git_part *part,
                   struct git_tree **tree, struct err *err)
 {

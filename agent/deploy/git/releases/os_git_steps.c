@@ -246,11 +246,6 @@ static void drop_same_settings(struct git_steps *steps)
         steps->count = 0;
 }
 
-static bool is_named(const void *name, const char *app)
-{
-    return strcmp(name, app) == 0;
-}
-
 /* Reads only the folder of @app. */
 static int may_have_step(const struct git_repo *repo, const char *commit, const char *app,
                          bool *may_have, struct err *err)
@@ -258,7 +253,7 @@ static int may_have_step(const struct git_repo *repo, const char *commit, const 
     const struct desired_file *files;
     struct git_tree *tree;
     size_t count;
-    int rc = git_read_part(repo, commit, &(struct git_part){is_named, app}, &tree, err);
+    int rc = git_read_app(repo, commit, app, &tree, err);
 
     *may_have = true;
     if (rc != ERR_NONE) /* another app's manifest may make its files valid */

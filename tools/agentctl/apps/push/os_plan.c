@@ -20,7 +20,7 @@ struct version {
 struct planner {
     const struct git_repo *repo;
     const char *head;
-    struct git_tree *tree; /* of .head */
+    struct git_tree *tree; /* of .head; for an app that is deployed, only its own folder */
     const struct import *import;
     struct import_changes *changes;
     struct recipe_platform platform;
@@ -256,7 +256,7 @@ static bool omits_release(const struct planner *p)
 {
     const char *line = text_of(&p->next.plan.release);
     bool is_changed = strcmp(line, text_of(&p->old.plan.release)) != 0, omits;
-    struct desired *desired = line[0] != '\0' ? parse_head(p) : NULL;
+    struct desired *desired = line[0] != '\0' ? git_load_desired(p->repo, p->head) : NULL;
 
     omits = desired != NULL;
     for (size_t i = 0; omits && i < desired->workload_count; i++) {
@@ -417,6 +417,18 @@ static bool is_deployed(const struct planner *p)
     return !has_only_settings && git_tree_builds(p->tree, p->changes->source);
 }
 
+/* The other apps matter only to a first push, or if one of them builds this app's source. */
+static int read_tree(struct planner *p, struct err *err)
+{
+    int rc = git_read_app(p->repo, p->head, p->import->name, &p->tree, NULL);
+
+    if (rc == ERR_NONE && is_deployed(p))
+        return ERR_NONE;
+    git_tree_free(p->tree);
+    p->tree = NULL;
+    return git_read_tree(p->repo, p->head, &p->tree, err);
+}
+
 int import_plan(const struct git_repo *repo, const char *head, const struct import *import,
                 struct import_changes *changes, struct err *err)
 {
@@ -448,7 +460,7 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
     if (rc == ERR_NONE)
         rc = choose_way(&p, err);
     if (rc == ERR_NONE)
-        rc = git_read_tree(repo, head, &p.tree, err);
+        rc = read_tree(&p, err);
     if (rc == ERR_NONE)
         rc = is_deployed(&p) ? plan_update(&p, err) : plan_first(&p, err);
     if (rc == ERR_NONE && p.container.way == WAY_BY_COMPOSE)

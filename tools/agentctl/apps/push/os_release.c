@@ -24,7 +24,7 @@ bool release_is_running(const struct context *context, const struct git_repo *cl
 void release_add_trailers(const struct context *context, const char *app,
                           struct import_changes *changes)
 {
-    json_t *status = changes->is_first ? NULL : client_get(context, "/v1/status", NULL);
+    json_t *status = changes->is_first ? NULL : client_get(context, "/v1/status?brief=1", NULL);
     const char *dropped = status != NULL ? releases_find_unbuilt(status, app) : NULL;
 
     if (dropped != NULL)

@@ -41,6 +41,27 @@ static struct desired_file *apply_changes(const struct git_tree *tree,
     return files;
 }
 
+/* Parses all apps of @head, after @changes. */
+static int parse_changed(const struct git_repo *repo, const char *head,
+                         const struct import_changes *changes, struct desired **next,
+                         struct err *err)
+{
+    char marker[DESIRED_PATH_MAX];
+    struct desired_file *files;
+    struct git_tree *tree;
+    size_t count;
+    int rc = git_read_tree(repo, head, &tree, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    files = apply_changes(tree, changes, marker, &count);
+    rc = files != NULL ? desired_parse(head, files, count, next, NULL, err)
+                       : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    free(files);
+    git_tree_free(tree);
+    return rc;
+}
+
 int import_add_steps(const struct git_repo *repo, const char *head, const struct git_tree *tree,
                      const struct import *import, struct import_changes *changes, struct err *err)
 {
@@ -56,9 +77,9 @@ int import_add_steps(const struct git_repo *repo, const char *head, const struct
     if (git_may_have_steps(files, count, import->name))
         rc = git_find_steps(repo, head, import->name, changes->tree, import->precedes[0] != '\0',
                             &steps, err);
-    if (rc == ERR_NONE && steps.count > 0)
-        rc = desired_parse(head, files, count, &next, NULL, err);
     free(files);
+    if (rc == ERR_NONE && steps.count > 0)
+        rc = parse_changed(repo, head, changes, &next, err);
     if (rc == ERR_NONE)
         rc = git_describe_steps(repo, &steps, import->name, next, &changes->steps, err);
     desired_free(next);

@@ -14,7 +14,7 @@
 
 struct build_output {
     const struct context *context;
-    struct desired *desired; /* of the commit; loaded when a build is first seen */
+    struct desired *desired; /* of the commit; loaded when a new workload is built */
     bool is_loaded;
     json_t *followed;             /* by the build's id: the offset in its log, until it has ended */
     char node[NODE_NAME_MAX + 1]; /* whose logs are shown; "": none so far */
@@ -42,22 +42,31 @@ void build_output_free(struct build_output *output)
     free(output);
 }
 
-static bool is_of_commit(struct build_output *output, const json_t *record, const json_t *build)
+/* The agent names the app only of a workload that is applied already. NULL: it has none. */
+static const char *find_app(struct build_output *output, const json_t *record, const json_t *build)
 {
-    const char *only = getenv(LIMITED_KEY_VARIABLE);
     const struct desired_workload *w;
     char path[PATH_SIZE];
     struct err err;
 
+    if (!member_is(build, "app", ""))
+        return member_string(build, "app");
     if (!output->is_loaded) {
         snprintf(path, sizeof path, "/v1/files?rev=%.40s", member_string(record, "commit"));
         output->desired = fetch_desired(output->context, path, NULL, &err);
         output->is_loaded = true;
     }
     w = desired_workload(output->desired, member_string(build, "workload"));
-    if (w == NULL || (only != NULL && strcmp(w->app, only) != 0))
+    return w != NULL ? w->app : NULL;
+}
+
+static bool is_of_commit(struct build_output *output, const json_t *record, const json_t *build)
+{
+    const char *only = getenv(LIMITED_KEY_VARIABLE), *app = find_app(output, record, build);
+
+    if (app == NULL || (only != NULL && strcmp(app, only) != 0))
         return false;
-    return verdict_has_app(record, w->app);
+    return verdict_has_app(record, app);
 }
 
 /* A progress bar draws its line again after each carriage return: only the last version counts. */
@@ -123,18 +132,29 @@ static bool has_news(const struct build_output *output, const json_t *build)
            json_object_get(output->followed, member_string(build, "id")) != NULL;
 }
 
+/* Leaves out the finished builds, but for those that are followed. */
+static json_t *fetch_builds(const struct build_output *output, const char *node)
+{
+    struct text path = {0};
+    json_t *list, *offset;
+    const char *id;
+
+    text_put(&path, "/v1/builds?node=%.64s&unfinishedOr=", node);
+    json_object_foreach(output->followed, id, offset) text_put(&path, "%s,", id);
+    list = path.failed ? NULL : client_get(output->context, path.data, NULL);
+    text_free(&path);
+    return list;
+}
+
 /* Returns whether @node has a build of the commit that is shown, or will be. */
 static bool poll_node(struct build_output *output, const json_t *record, const char *node,
                       struct text *out)
 {
-    char path[PATH_SIZE];
+    json_t *list = fetch_builds(output, node);
     const json_t *build;
     bool has_build = false;
-    json_t *list;
     size_t i;
 
-    snprintf(path, sizeof path, "/v1/builds?node=%.64s", node);
-    list = client_get(output->context, path, NULL);
     json_array_foreach(json_object_get(list, "items"), i, build)
     {
         bool is_shown = has_news(output, build);
