@@ -397,6 +397,8 @@ int apps_rollback(const struct context *context, int argc, char **argv)
         (void)refuse_limited_key(argv[0], &err);
         return fail(&err);
     }
+    if (!context->quiet) /* with a long history, the next line may take seconds */
+        fprintf(stderr, VERDICT_PREFIX "reading the releases of %s\n", argv[0]);
     branch_take_remote_commits(context);
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
     if (rc == ERR_NONE)
