@@ -23,16 +23,17 @@
 
 struct inventory {
     const char *state_dir;
-    const char *points; /* an app, or "" */
-    int64_t end_ms;     /* of the time for measuring */
+    const struct inventory_order *order;
+    int64_t end_ms; /* of the time for measuring */
     json_t *entries;
+    json_t *asides; /* [bytes, written] by the path, the inode and its change time */
 };
 
 struct measured {
     int64_t end_ms;
     size_t count;
-    json_int_t bytes;
-    int64_t written;
+    json_int_t bytes, written;
+    bool is_partial;
 };
 
 static int measure_entry(void *context, const struct tree_entry *file, struct err *err)
@@ -50,35 +51,49 @@ static int measure_entry(void *context, const struct tree_entry *file, struct er
     return ERR_NONE;
 }
 
-/* Sets the size of the directory @path in @entry. Returns when it was last written. */
-static int64_t measure(const struct inventory *inventory, const char *path, json_t *entry)
+static struct measured measure(const char *path, int64_t end_ms)
 {
-    struct measured measured = {.end_ms = inventory->end_ms};
+    struct measured measured = {.end_ms = end_ms};
     struct tree_entry top = {0};
 
-    if (os_lstat(path, &top.stat) == 0 && measure_entry(&measured, &top, NULL) == ERR_NONE &&
-        os_folder_walk_path(path, WALK_ONE_DEVICE | WALK_LENIENT, measure_entry, &measured, NULL) ==
-            ERR_TIMEOUT)
-        json_object_set_new(entry, "partial", json_true());
-    json_object_set_new(entry, "bytes", json_integer(measured.bytes));
-    return measured.written;
+    if (os_lstat(path, &top.stat) == 0 && measure_entry(&measured, &top, NULL) == ERR_NONE)
+        measured.is_partial = os_folder_walk_path(path, WALK_ONE_DEVICE | WALK_LENIENT,
+                                                  measure_entry, &measured, NULL) == ERR_TIMEOUT;
+    return measured;
+}
+
+static struct measured measure_aside(const struct inventory *inventory, const char *path)
+{
+    struct measured measured = {0};
+    char key[PATH_MAX + 48];
+    struct stat top = {0};
+
+    (void)os_lstat(path, &top);
+    snprintf(key, sizeof key, "%s %llu %lld", os_data_relative(inventory->state_dir, path),
+             (unsigned long long)top.st_ino, (long long)top.st_ctime);
+    if (json_unpack(json_object_get(*inventory->order->asides, key), "[II]", &measured.bytes,
+                    &measured.written) != 0)
+        measured = measure(path, inventory->end_ms);
+    if (!measured.is_partial)
+        json_object_set_new(inventory->asides, key,
+                            json_pack("[II]", measured.bytes, measured.written));
+    return measured;
 }
 
 /* @path is absolute. The entry is added to the list and borrowed. */
 static json_t *add_folder(const struct inventory *inventory, const char *path, const char *instance,
-                          const char *kind, uint64_t id)
+                          const char *kind, uint64_t id, struct measured measured)
 {
     char folder[DATA_FOLDER_TEXT] = "";
     json_t *entry;
 
     if (id != 0)
         data_folder_format(id, folder);
-    entry = json_pack("{s:s, s:s, s:s, s:s}", "name", instance, "kind", kind, "folder", folder,
-                      "path", os_data_relative(inventory->state_dir, path));
-    if (json_array_append_new(inventory->entries, entry) != 0)
-        return NULL;
-    json_object_set_new(entry, "time", listing_time(measure(inventory, path, entry)));
-    return entry;
+    entry = json_pack("{s:s, s:s, s:s, s:s, s:o*, s:I, s:o}", "name", instance, "kind", kind,
+                      "folder", folder, "path", os_data_relative(inventory->state_dir, path),
+                      "partial", measured.is_partial ? json_true() : NULL, "bytes", measured.bytes,
+                      "time", listing_time(measured.written));
+    return json_array_append_new(inventory->entries, entry) == 0 ? entry : NULL;
 }
 
 /* Names the apps whose databases a restore of the server in @folder could not load. */
@@ -104,13 +119,15 @@ static void add_unloaded(const char *folder, json_t *entry)
 static void add_instance(const struct inventory *inventory, const char *path)
 {
     const char *instance = strrchr(path, '/') + 1;
+    bool is_measured = json_object_get(inventory->order->unmeasured, instance) == NULL;
     struct data_folder folder = {0};
     json_t *entry;
 
     if (!data_instance_valid(instance))
         return;
     os_folders_read(inventory->state_dir, instance, &folder);
-    entry = add_folder(inventory, path, instance, "folder", folder.id);
+    entry = add_folder(inventory, path, instance, "folder", folder.id,
+                       measure(path, is_measured ? inventory->end_ms : 0));
     if (!folder.has_files)
         json_object_set_new(entry, "empty", json_true());
     if (folder.id != 0 && data_folder_check(&folder, folder.id) != DATA_FLAG_NONE)
@@ -130,7 +147,8 @@ static void add_aside(const struct inventory *inventory, const char *path)
         !data_instance_valid(instance))
         return;
     entry = add_folder(inventory, path, instance, "aside",
-                       os_folders_aside_id(inventory->state_dir, instance, name));
+                       os_folders_aside_id(inventory->state_dir, instance, name),
+                       measure_aside(inventory, path));
     json_object_set_new(entry, "id", json_sprintf("aside-%s", name));
     json_object_set(entry, "written", json_object_get(entry, "time"));
     json_object_set_new(entry, "time", listing_time(strtoll(name, NULL, 10)));
@@ -140,8 +158,8 @@ static void add_aside(const struct inventory *inventory, const char *path)
 static bool is_listed(const struct inventory *inventory, const struct copy_info *copy)
 {
     return !text_ends_with(copy->name, POINTS_SUFFIX) ||
-           (text_starts_with(copy->name, inventory->points) &&
-            strcmp(copy->name + strlen(inventory->points), POINTS_SUFFIX) == 0);
+           (text_starts_with(copy->name, inventory->order->points) &&
+            strcmp(copy->name + strlen(inventory->order->points), POINTS_SUFFIX) == 0);
 }
 
 static void add_copy(const struct inventory *inventory, const struct copy_info *copy)
@@ -154,9 +172,9 @@ static void add_copy(const struct inventory *inventory, const struct copy_info *
     char label[POINTS_LABEL_MAX];
 
     if (os_copies_read_label(inventory->state_dir, copy, label, sizeof label) &&
-        (inventory->points[0] != '\0' || strcmp(label, POINTS_REPLACED) == 0))
+        (inventory->order->points[0] != '\0' || strcmp(label, POINTS_REPLACED) == 0))
         json_object_set_new(entry, "label", json_string(label));
-    if (inventory->points[0] != '\0' && copy->release[0] != '\0')
+    if (inventory->order->points[0] != '\0' && copy->release[0] != '\0')
         json_object_set_new(entry, "release", json_string(copy->release));
     if (verdict.time != 0)
         json_object_set_new(entry, "verification",
@@ -170,11 +188,11 @@ static void add_copy(const struct inventory *inventory, const struct copy_info *
     json_array_append_new(inventory->entries, entry);
 }
 
-json_t *os_inventory_list(const char *state_dir, const char *points, struct err *err)
+json_t *os_inventory_list(const char *state_dir, const struct inventory_order *order,
+                          struct err *err)
 {
-    struct inventory inventory = {.state_dir = state_dir,
-                                  .points = points,
-                                  .end_ms = os_clock_now().ms + INVENTORY_MEASURE_MS};
+    struct inventory inventory = {
+        .state_dir = state_dir, .order = order, .end_ms = os_clock_now().ms + INVENTORY_MEASURE_MS};
     struct copy_info *copies = NULL;
     size_t count = 0;
     glob_t found;
@@ -182,6 +200,7 @@ json_t *os_inventory_list(const char *state_dir, const char *points, struct err 
     if (os_copies_list(state_dir, NULL, &copies, &count, err) != ERR_NONE)
         return NULL;
     inventory.entries = json_array();
+    inventory.asides = json_object();
     for (size_t i = 0; i < count; i++)
         if (is_listed(&inventory, &copies[i]))
             add_copy(&inventory, &copies[i]);
@@ -194,6 +213,8 @@ json_t *os_inventory_list(const char *state_dir, const char *points, struct err 
     for (size_t i = 0; i < found.gl_pathc; i++)
         add_aside(&inventory, found.gl_pathv[i]);
     globfree(&found);
+    json_decref(*order->asides);
+    *order->asides = inventory.asides;
     if (inventory.entries == NULL)
         err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return inventory.entries;

@@ -9,10 +9,20 @@
 /* Measuring ends after this time. Folders that are not finished are marked "partial". */
 #define INVENTORY_MEASURE_MS 2000
 
-/* Returns the "entries" of listing.h, or NULL and @err.
- * Unless @points is "", the list has the restore points of that app, and each copy's label.
- * The label POINTS_REPLACED is in every list. */
-json_t *os_inventory_list(const char *state_dir, const char *points, struct err *err);
+struct inventory_order {
+    /* Unless it is "", the list has the restore points of that app, and each copy's label. The
+     * label POINTS_REPLACED is in every list. */
+    const char *points;
+    /* Its keys are the instances whose folders are measured only if they are small; or NULL. */
+    const json_t *unmeasured;
+    /* A folder that was set aside does not change, so it is measured once. This is what the last
+     * list has left here, or NULL. It is released and replaced. */
+    json_t **asides;
+};
+
+/* Returns the "entries" of listing.h, or NULL and @err. */
+json_t *os_inventory_list(const char *state_dir, const struct inventory_order *order,
+                          struct err *err);
 
 /* Adds "file" (listing.h) to each of the @entries of @name that has the file @path. */
 void os_inventory_find(const char *state_dir, json_t *entries, const char *name, const char *path);

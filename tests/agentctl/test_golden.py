@@ -45,7 +45,7 @@ def files_of(folder, commit):
 
 def answer(path):
     """The document that agentd would give; None: there is none."""
-    path = path.removesuffix("?pods=1")
+    path = path.removesuffix("?pods=1").removesuffix("?brief=1").removesuffix("&brief=1")
     if path in documents:
         return documents[path]
     if path.startswith("/v1/files"):

@@ -364,7 +364,7 @@ static const struct route {
     {"POST", "/v1/run", .handle = api_post_run},
     /* One exchange with a one-off command (proto/wire/one_off.h). */
     {"POST", "/v1/one-off", .handle = api_post_one_off},
-    /* All nodes' data folders and copies. Query: all=1, points=APP; for root also name, path. */
+    /* All nodes' data folders and copies. Query: all=1, brief=1, points=APP; root: name, path. */
     {"GET", "/v1/data", .handle = api_get_data},
     /* The progress of a data operation. Query: node, id. */
     {"GET", "/v1/data/operations", .handle = api_get_data_operation},
@@ -386,7 +386,7 @@ static const struct route {
     {"GET", "/v1/usage", .handle = api_get_usage},
     /* The network policy of a workload, and its refused connections. Query: name. */
     {"GET", "/v1/policies", .handle = api_get_policies},
-    /* The builds and downloads of all live nodes. Query: node. */
+    /* The builds and downloads of all live nodes. Query: node; unfinishedOr=ID,ID. */
     {"GET", "/v1/builds", .handle = api_get_builds},
     /* An image's digest and configuration. Body: image, architectures; login or workload. */
     {"POST", "/v1/images/describe", .handle = api_post_image},
@@ -555,10 +555,11 @@ void api_close(void *context)
     json_decref(api->others_cursors);
     json_decref(api->pods);
     json_decref(api->folders);
+    json_decref(api->asides);
     json_decref(api->usage);
     json_decref(api->deployments);
     api->usage = api->deployments = NULL;
     json_decref(api->firing.alerts);
-    api->pods = api->folders = api->firing.alerts = NULL;
+    api->pods = api->folders = api->asides = api->firing.alerts = NULL;
     api->others = api->others_cursors = NULL;
 }

@@ -80,6 +80,7 @@ struct api {
     json_t *pods;              /* k3s pods of all nodes: apps.c */
     int64_t pods_queried_ms;   /* time of the last query, in ms */
     json_t *folders;           /* the list of data folders: data.c */
+    json_t *asides;            /* as in struct inventory_order */
     int64_t folders_queried_ms;
     uint64_t folders_digest; /* page_data_digest at that time */
     json_t *usage;           /* of the processes of all nodes: usage.c */

@@ -26,6 +26,7 @@ struct inventory_task {
     bool k3s;                                     /* this node runs it */
     char name[INSTANCE_MAX], path[COPY_ONLY_MAX]; /* of the file to look up; "": none */
     char points[NODE_NAME_MAX + 1];               /* the app whose points are listed; "": none */
+    json_t *unmeasured, *asides;                  /* as in struct inventory_order */
     json_t *entries;
     struct err err;
 };
@@ -33,9 +34,10 @@ struct inventory_task {
 static void run_inventory(void *value, struct store *store)
 {
     struct inventory_task *task = value;
+    const struct inventory_order order = {task->points, task->unmeasured, &task->asides};
 
     (void)store;
-    task->entries = os_inventory_list(task->api->self->config->state_dir, task->points, &task->err);
+    task->entries = os_inventory_list(task->api->self->config->state_dir, &order, &task->err);
     if (task->k3s)
         k3s_list_data(task->api->self->config->state_dir, task->entries);
     if (copy_path_valid(task->path))
@@ -48,12 +50,21 @@ static void on_inventory(void *value)
     struct inventory_task *task = value;
     char id[NODE_ID_TEXT];
 
+    json_decref(task->unmeasured);
+    json_decref(task->api->asides);
+    task->api->asides = task->asides;
     node_id_format(task->api->self->identity.id, id);
     api_finish_query(task->entries != NULL
                          ? json_pack("{s:s, s:o, s:o}", "nodeId", id, "entries", task->entries,
                                      "operations", data_machine_operations(task->api->data))
                          : NULL,
                      &task->err, task->done, task->context);
+}
+
+static void add_if_running(void *names, const char *name, struct replica *process)
+{
+    if (process->running)
+        json_object_set_new(names, name, json_true());
 }
 
 void api_answer_inventory(struct api *api, const char *arguments, wire_done *done, void *context)
@@ -68,11 +79,19 @@ void api_answer_inventory(struct api *api, const char *arguments, wire_done *don
         snprintf(task.path, sizeof task.path, "%s", path);
     }
     snprintf(task.points, sizeof task.points, "%s", listing_text(file, "points"));
+    if (json_is_true(json_object_get(file, "brief"))) {
+        task.unmeasured = json_object();
+        uv_instances_visit_ports(api->executor->instances, add_if_running, task.unmeasured);
+    }
     json_decref(file);
+    task.asides = json_deep_copy(api->asides);
     task.k3s = k3s_runs_on(node_desired(api->self->node), api->self->name);
     if (task_start(self_choose_worker(api->self, NULL, DISK_WORK_SHORT, api->fetcher),
-                   run_inventory, on_inventory, &task, sizeof task, &task.err) != 0)
-        api_finish_query(NULL, &task.err, done, context);
+                   run_inventory, on_inventory, &task, sizeof task, &task.err) == 0)
+        return;
+    json_decref(task.unmeasured);
+    json_decref(task.asides);
+    api_finish_query(NULL, &task.err, done, context);
 }
 
 /* ---- the list ---- */
@@ -130,6 +149,8 @@ void api_get_data(struct api *api, struct http_request *request)
         arguments = json_pack("{s:s*}", "points", http_query(request, "points"));
     else if (copy_path_valid(path))
         arguments = json_pack("{s:s, s:s}", "name", http_query(request, "name"), "path", path);
+    if (http_query(request, "brief") != NULL)
+        json_object_set_new(arguments, "brief", json_true());
     if (arguments != NULL)
         api_query_nodes(api, request, "inventory", arguments, NULL, reply_list);
     else

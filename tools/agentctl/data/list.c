@@ -206,7 +206,7 @@ int data_list(const struct context *context, const char *name)
     struct err err;
     int status = 0;
 
-    if (client_get_data(context, "/v1/data", &list, &err) != ERR_NONE)
+    if (client_get_data_with_sizes(context, "/v1/data", &list, &err) != ERR_NONE)
         return fail(&err);
     if (name != NULL)
         (void)choose_item(&list, name, &err); /* while it can still suggest another name */

@@ -164,6 +164,11 @@ int client_post(const struct context *context, const char *path, json_t *body, j
 
 /* Replaces @list, which begins as {0}, by the list of data folders at @path. It is empty after a
  * failure. Free it with listing_free. */
+int client_get_data_with_sizes(const struct context *context, const char *path,
+                               struct listing *list, struct err *err);
+
+/* The same, but a large folder of a running program has only a partial size. Reading all its files
+ * would take most of the time. */
 int client_get_data(const struct context *context, const char *path, struct listing *list,
                     struct err *err);
 

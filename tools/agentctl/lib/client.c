@@ -268,8 +268,8 @@ int client_post(const struct context *context, const char *path, json_t *body, j
     return rc;
 }
 
-int client_get_data(const struct context *context, const char *path, struct listing *list,
-                    struct err *err)
+int client_get_data_with_sizes(const struct context *context, const char *path,
+                               struct listing *list, struct err *err)
 {
     json_t *json = NULL;
     int rc = client_request(context, "GET", path, NULL, &json, NULL, err);
@@ -278,6 +278,19 @@ int client_get_data(const struct context *context, const char *path, struct list
     if (rc == ERR_NONE && !listing_read(json, list))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     json_decref(json);
+    return rc;
+}
+
+int client_get_data(const struct context *context, const char *path, struct listing *list,
+                    struct err *err)
+{
+    struct text brief = {0};
+    int rc;
+
+    text_put(&brief, "%s%cbrief=1", path, strchr(path, '?') != NULL ? '&' : '?');
+    rc = brief.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                      : client_get_data_with_sizes(context, brief.data, list, err);
+    text_free(&brief);
     return rc;
 }
 

@@ -1,5 +1,6 @@
 #include "tools/agentctl/lib/commit_files.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/base/encoding.h"
@@ -86,4 +87,16 @@ struct desired *fetch_desired(const struct context *context, const char *path, j
     else
         json_decref(files);
     return desired;
+}
+
+/* The part is not valid without the other apps if it uses a secret of theirs. */
+struct desired *commit_files_fetch_for_app(const struct context *context, const char *app,
+                                           struct err *err)
+{
+    char path[sizeof "/v1/files?app=" + NODE_NAME_MAX];
+    struct desired *part;
+
+    snprintf(path, sizeof path, "/v1/files?app=%s", app);
+    part = name_valid(app) ? fetch_desired(context, path, NULL, NULL) : NULL;
+    return part != NULL ? part : fetch_desired(context, "/v1/files", NULL, err);
 }

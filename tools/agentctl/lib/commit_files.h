@@ -22,4 +22,11 @@ struct commit_files {
 int commit_files_read(json_t *document, struct commit_files *files, struct err *err);
 void commit_files_free(struct commit_files *files);
 
+struct context;
+
+/* The running state, from which the pushed apps that @app does not need may be left out. Returns
+ * NULL and @err after a failure. */
+struct desired *commit_files_fetch_for_app(const struct context *context, const char *app,
+                                           struct err *err);
+
 #endif

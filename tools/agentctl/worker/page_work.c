@@ -7,6 +7,7 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/data/points/decide_code.h"
 #include "tools/agentctl/data/points/points.h"
+#include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/lib/jobs/work.h"
 #include "tools/agentctl/lib/limited_key.h"
 
@@ -95,15 +96,6 @@ static void add_points(json_t *lines, const struct survey *survey)
                  json_pack("{s:s+}", "problem", survey->list.problems->node, " does not answer"));
 }
 
-/* NULL also if the part is not valid without the others, as when it uses a secret of theirs. */
-static struct desired *fetch_part(const struct context *context, const char *app)
-{
-    char path[sizeof "/v1/files?app=" + NODE_NAME_MAX];
-
-    snprintf(path, sizeof path, "/v1/files?app=%s", app);
-    return fetch_desired(context, path, NULL, NULL);
-}
-
 /* The log archive is not asked, because that would run a script of its server. */
 int page_work(const struct context *context, const char *id, json_t *order)
 {
@@ -123,7 +115,7 @@ int page_work(const struct context *context, const char *id, json_t *order)
     if (!shows_output && setenv(LIMITED_KEY_VARIABLE, app, 1) != 0)
         return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     lines = json_array();
-    part = fetch_part(context, app);
+    part = commit_files_fetch_for_app(context, app, NULL);
     rc = survey_read_with(context, app, part, &survey, &err);
     desired_free(part);
     add_releases(lines, &survey.timeline);

@@ -8,6 +8,7 @@
 #include "tools/agentctl/data/points/points.h"
 #include "tools/agentctl/data/points/undo.h"
 #include "tools/agentctl/data/restore/restore.h"
+#include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/nodes/backup_file.h"
@@ -141,7 +142,9 @@ static int read_and_run(const struct context *context, const struct order *order
     if (rc == ERR_NONE)
         rc = chooses_node ? data_fetch_settled(context, NULL, &call.list, &err)
                           : client_get_data(context, "/v1/data?all=1", &call.list, &err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && order->kind == ORDER_LIST && order->name != NULL)
+        call.desired = commit_files_fetch_for_app(context, order->name, &err);
+    else if (rc == ERR_NONE)
         call.desired = fetch_desired(context, "/v1/files", NULL, &err);
     call.facts = (struct route_facts){order, call.desired, &call.list};
     status = call.desired != NULL ? run_with_list(&call) : fail(&err);
@@ -183,6 +186,16 @@ bool restore_is_for_app(const struct context *context)
     return read_order(context, &order, &ignored) != ERR_NONE || order.kind != ORDER_NODE;
 }
 
+/* Choosing the parts asks all nodes and the app's databases, which may take seconds. */
+static void announce(const struct context *context, const struct order *order)
+{
+    bool goes_back =
+        order->kind == ORDER_ID || order->kind == ORDER_TIME || order->kind == ORDER_UNDO;
+
+    if (goes_back && !context->quiet)
+        fprintf(stderr, "Looking at the backups of %s\n", order->name);
+}
+
 static int cmd_restore(const struct context *context, int argc, char **argv)
 {
     struct order order;
@@ -190,6 +203,7 @@ static int cmd_restore(const struct context *context, int argc, char **argv)
 
     if (read_order(context, &order, &err) != ERR_NONE)
         return usage("restore", "%s", err.text);
+    announce(context, &order);
     switch (order.kind) {
     case ORDER_NODE:
         return restore_node(context, argc, argv);
