@@ -80,8 +80,8 @@ def lose_folders(lab: Lab) -> None:
     lab.need(recover)
     lab.flock.power_off(*lab.flock.pis)
     for pi in lab.flock.pis:
-        run("rm", "-rf", *(path for name in DIARIES for path in (
-            pi.state / f"instances/{name}.0", pi.state / f"data/copies/{name}.0")))
+        run("rm", "-rf", *(pi.state / folder / f"{name}.0" for name in DIARIES
+                           for folder in ("instances", "data/copies", "data/current")))
         lab.flock.power_on(pi)
 
 
