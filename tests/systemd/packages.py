@@ -176,6 +176,13 @@ def proxy_answers() -> bool:
                check=False).returncode == 0
 
 
+def create_cluster() -> None:
+    """With the lab's long leases: a busy machine can pause an agent for longer than a default one."""
+    CONFIG.write_text(CONFIG.read_text() + "lease_min: 4s\n")
+    run("systemctl", "restart", "agentd")
+    ctl("init")
+
+
 def start_witness() -> subprocess.Popen:
     """A node that only votes, at the other end of wlan0: one alone holds no address."""
     folder = Path("/var/tmp/witness")
@@ -248,7 +255,7 @@ class Packages(unittest.TestCase):
     def test_2_pushed_to_over_ssh(self) -> None:
         """By the user covey, who can do nothing else."""
         began = time.monotonic()
-        ctl("init")
+        create_cluster()
         Packages.witness = start_witness()
         figures["installation to member, dependencies being there, s"] = round(
             self.installed_s + time.monotonic() - began, 1)
@@ -381,7 +388,7 @@ class Packages(unittest.TestCase):
         run("apt-get", "purge", "-y", "covey")
         install(RELEASED)
         eventually(lambda: ctl("status", check=False).returncode == 3, journal)
-        ctl("init")
+        create_cluster()
         witness = start_witness()
         self.addCleanup(witness.wait, WAIT_S)
         self.addCleanup(witness.terminate)
