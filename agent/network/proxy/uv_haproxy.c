@@ -41,10 +41,10 @@ struct uv_haproxy {
     uv_poll_t *ended;     /* watches for HAProxy's exit; NULL if none runs, or during a job */
     bool runs;            /* HAProxy is believed to run; stays true during a reload */
     bool busy;
-    bool changed; /* @target is newer than the job's copy */
-    struct proxy_target target;
+    bool changed;       /* @target is newer than the job's copy */
+    struct err nat_err; /* the last result of @nat */
     struct uv_nat *nat; /* each target passes it first */
-    struct err nat_err; /* its last result */
+    struct proxy_target target;
 
     /* The worker thread owns these while a job runs. */
     struct worker_job job;
