@@ -214,17 +214,20 @@ class SignIn(PageTest):
             return re.findall(r'data-action="([\w-]+)"', device.ask("/").body)
 
         device, disk = self.sign_in("careful"), self.flock.folder / "backup"
+        self.flock.hand_to(self.pi1)
+        eventually(lambda: offered() == ["add-alerts", "no-alerts", "add-offsite", "no-offsite"],
+                   offered)
         self.assertIn('Run "add alerts"', Device(self).ask("/").text)
-        self.assertEqual(offered(), ["add-alerts", "no-alerts", "add-offsite", "no-offsite"])
         self.assertEqual(device.act("add-alerts", url="http://127.0.0.1:9/topic")[0], "ok")
         self.assertEqual(offered(), ["add-offsite", "no-offsite"])
         disk.mkdir()
         run("mount", "-t", "tmpfs", "tmpfs", disk)
         self.addCleanup(run, "umount", "--lazy", disk)
-        if self.flock.owner() is not self.pi1:  # only the Pi with the cluster key can do this
-            self.assertIn("Run this on pi1", device.act("add-offsite", destination=str(disk))[1])
-            self.flock.must(self.pi1, "vip", "move", self.address, "pi1")
-            eventually(lambda: "seen from <b>pi1</b>" in device.ask("/").body, self.pi1.headline)
+        self.flock.hand_to(self.pi2)  # only pi1 has the cluster key
+        eventually(lambda: offered() == ["no-offsite"], offered)
+        self.assertIn("ssh covey@pi1.local add offsite", device.ask("/").text)
+        self.flock.hand_to(self.pi1)
+        eventually(lambda: offered() == ["add-offsite", "no-offsite"], offered)
         state, said = device.act("add-offsite", destination=str(disk), key="")
         self.assertEqual(state, "ok", said)
         self.assertIn("restic", said)

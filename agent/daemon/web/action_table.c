@@ -163,7 +163,7 @@ static const struct action actions[] = {
      .fields = {{"url", "A topic of ntfy", .example = "https://ntfy.sh/a-topic-of-yours"}}},
     {"no-alerts", "Do without alerts", "decline alerts", .group = ACTION_ALERTS},
     {"add-offsite", "Back up there, and show the recovery sheet", "add offsite {destination}",
-     ACTION_OFFSITE, .input = "key",
+     ACTION_OFFSITE, .needs = ACTION_IF_CLUSTER_KEY, .input = "key",
      .fields = {{"destination", "Destination", .example = "usb:BACKUP"},
                 {"key", "For sftp: or s3:, its key", "", ACTION_TEXT_AREA, true}}},
     {"no-offsite", "Do without them", "decline offsite", .group = ACTION_OFFSITE},

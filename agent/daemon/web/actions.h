@@ -38,7 +38,8 @@ enum action_need {
     ACTION_IF_RUNNING = 1 << 0,
     ACTION_IF_STOPPED = 1 << 1,
     ACTION_IF_IMAGE = 1 << 2,
-    ACTION_IF_COMPOSE = 1 << 3
+    ACTION_IF_COMPOSE = 1 << 3,
+    ACTION_IF_CLUSTER_KEY = 1 << 4 /* the Pi that serves the page has it */
 };
 
 enum action_field_type {

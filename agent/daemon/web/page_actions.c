@@ -220,13 +220,36 @@ static void put_forms(struct html *html, const struct offer *offer, enum action_
     }
 }
 
+static const struct status_node *find_key_holder(const struct status *status)
+{
+    for (const struct status_node *n = status->nodes; n < status->nodes + status->node_count; n++)
+        if (n->keys.holder)
+            return n;
+    return NULL;
+}
+
+/* A form runs its command on the Pi that serves the page, which is the one with the virtual IP. */
+static void put_way_to_key_holder(struct html *html, const struct status *status)
+{
+    const struct status_node *holder = find_key_holder(status);
+    const char *name = holder != NULL ? holder->name : "PI";
+
+    html_put(html,
+             "<p>Only the Pi with the cluster key can set them up, and another one serves this "
+             "page. Run <code>" SSH_START "%s.local add offsite DESTINATION</code></p>",
+             name);
+}
+
 /* data-own keeps app.js from closing it, and from touching what the reader types. */
 static void put_group(struct html *html, const struct offer *offer, enum action_group group)
 {
     if (!has_offer(offer, group))
         return;
     html_put(html, "<details data-own data-key=\"group-%u-%u\"><summary>%s</summary>",
-             (unsigned)group, offer->facts & ACTION_IF_IMAGE, action_group_title(group));
+             (unsigned)group, offer->facts & (ACTION_IF_IMAGE | ACTION_IF_CLUSTER_KEY),
+             action_group_title(group));
+    if (group == ACTION_OFFSITE && (offer->facts & ACTION_IF_CLUSTER_KEY) == 0)
+        put_way_to_key_holder(html, offer->page->status);
     put_forms(html, offer, group);
     html_raw(html, "</details>");
 }
@@ -293,7 +316,9 @@ void page_precautions(struct html *html, const struct page *page)
     const struct desired *desired = page->status->desired;
     const struct precautions missing =
         desired != NULL ? precautions_missing(desired) : (struct precautions){0};
-    const struct offer offer = {.page = page};
+    const struct status_node *holder = find_key_holder(page->status);
+    const struct offer offer = {
+        page, .facts = holder != NULL && holder->self ? ACTION_IF_CLUSTER_KEY : 0};
     const char *line = precautions_describe(missing);
 
     if (line == NULL)
