@@ -122,6 +122,19 @@ static void describe_without_disk(const struct data *data, const struct desired_
     advice_add_command(&out->details.next, "agentctl disk add LABEL");
 }
 
+static void describe_unused(const struct data *data, const struct peer *unused,
+                            struct status_data *out)
+{
+    const struct data_claim *claim = out->claim;
+
+    out->problem = STATUS_DATA_UNUSED;
+    problem_describe(&out->details, "%s uses its folder on %s, and %s has another one%s",
+                     claim->instance, claim->node_name, unused->head.name,
+                     compare_unused(data, claim, unused));
+    advice_set(&out->details.next, "Both are kept: {} lists them for you to choose");
+    advice_add_command(&out->details.next, "agentctl data");
+}
+
 static void describe_kept(const struct data *data, const struct status *status,
                           const struct desired_workload *w, struct status_data *out)
 {
@@ -149,12 +162,7 @@ static void describe_kept(const struct data *data, const struct status *status,
         advice_set(&out->details.next, "See {}");
         advice_add_command(&out->details.next, "agentctl data");
     } else if (unused != NULL) {
-        out->problem = STATUS_DATA_UNUSED;
-        problem_describe(&out->details, "%s uses its folder on %s, and %s has another one%s",
-                         claim->instance, claim->node_name, unused->head.name,
-                         compare_unused(data, claim, unused));
-        advice_set(&out->details.next, "Both are kept: {} lists them for you to choose");
-        advice_add_command(&out->details.next, "agentctl data");
+        describe_unused(data, unused, out);
     } else if (holder != NULL && flock_present(holder) && !disks_suit(data->flock, holder->id, w)) {
         describe_without_disk(data, w, out);
     } else if (holder != NULL && !is_selected(holder, w)) {
@@ -359,6 +367,8 @@ int status_fill_data(const struct work *work, struct status *status)
             update_app(status, w, out);
         } else if (replica < w->replicas && w->data == DESIRED_DATA_UNSET) {
             describe_unset(data, status, w, out);
+        } else if (claim->state == DATA_KEPT && find_unused(data, claim) != NULL) {
+            describe_unused(data, find_unused(data, claim), out); /* a stop is no choice */
         }
         problem_write(&out->details, out->text, sizeof out->text);
     }

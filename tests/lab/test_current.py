@@ -233,10 +233,7 @@ class Redis(CurrentTest):
 class Failover(CurrentTest):
     def test_an_app_starts_from_its_copy_but_not_while_the_router_is_off(self):
         self.deploy("notes", worker=WORKER)
-        self.pull()
-        self.flock.apply({"apps/notes/settings.yaml": json.dumps({
-            "apiVersion": "covey.dev/v1", "kind": "Settings",
-            "spec": {"workloads": {"notes": {"backup": {"failoverAfterSeconds": 20}}}}})})
+        self.shell("settings", "notes", "set", "backup.failoverAfterSeconds=20")
         self.expect("notes", "/", "text")
         self.add("notes", "first")
         self.await_all_good()
@@ -273,6 +270,9 @@ class Failover(CurrentTest):
         self.flock.power_on(other)
         eventually(lambda: f"{other.name} has another one" in other.ctl("status").stdout,
                    lambda: other.ctl("status").stdout)
+        self.shell("stop", "notes")
+        self.assertIn(f"{other.name} has another one", other.ctl("status").stdout)
+        self.shell("start", "notes")
         self.assertEqual(self.home("notes"), home)
         self.assertIn("Taking back the start without the other Pi",
                       self.flock.must(home, "restore", "notes", "--undo").stderr)
