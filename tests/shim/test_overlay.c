@@ -162,6 +162,15 @@ static void a_conflict_loses_neither_version(void **state)
     assert_true(run(V1, "has data.json mine; has app.py mine; gone ../app-replaced"));
 }
 
+static void a_folder_that_hides_a_pushed_file_is_reported(void **state)
+{
+    (void)state;
+    assert_true(as_root(V1, "mkdir used unused") && as_root(V2, "echo v2 | tee used >unused"));
+    assert_true(run(V1, "echo mine >used/a; touch unused"));
+    assert_true(run(V2, "has used/a mine; has unused v2"));
+    assert_string_equal(last->conflicts.kept, "used");
+}
+
 static void a_committed_copy_of_the_data_stays_data(void **state)
 {
     (void)state;
@@ -461,6 +470,7 @@ int main(void)
         cmocka_unit_test_setup(data_stays_and_code_comes_from_the_push, make_builds),
         cmocka_unit_test_setup(a_folder_keeps_its_setgid_bit, make_builds),
         cmocka_unit_test_setup(a_conflict_loses_neither_version, make_builds),
+        cmocka_unit_test_setup(a_folder_that_hides_a_pushed_file_is_reported, make_builds),
         cmocka_unit_test_setup(a_committed_copy_of_the_data_stays_data, make_builds),
         cmocka_unit_test_setup(a_rollback_returns_code_that_the_owner_has_committed, make_builds),
         cmocka_unit_test_setup(data_in_use_stays_when_git_stops_tracking_it, make_builds),

@@ -28,6 +28,7 @@ struct rebase {
     bool is_same_version; /* the layer comes from a copy, or has another user */
     char old_caches[OVERLAY_PATTERNS_MAX];
     struct text obsolete; /* directories that are removed if they end up empty */
+    struct text hiding;   /* those among them that the build has replaced by a file */
     bool has_entries;
 };
 
@@ -98,6 +99,8 @@ static int rebase_directory(struct rebase *r, const struct versions *v, struct e
     if (!S_ISDIR(v->build.stat.st_mode)) {
         if (!S_ISDIR(v->base.stat.st_mode) && is_pushed(r, v))
             os_entry_list(own, r->job->conflicts->kept);
+        else if (S_ISDIR(v->base.stat.st_mode) && v->build.stat.st_mode != 0)
+            (void)text_append(&r->hiding, own->path, strlen(own->path) + 1);
         return ERR_NONE;
     }
     fd = os_layer_open(own->dir, own->name);
@@ -274,6 +277,20 @@ static void open_base(struct rebase *r, int layer)
                   : -1;
 }
 
+/* A directory that still has files of the program stays, and hides the build's file. */
+static void report_hiding(const struct rebase *r, int layer)
+{
+    for (size_t at = 0; at < r->hiding.size; at += strlen(r->hiding.data + at) + 1) {
+        const char *path = r->hiding.data + at;
+        struct tree_entry left;
+
+        os_entry_find(layer, &(struct tree_entry){.name = basename(path), .path = path}, &left);
+        if (left.stat.st_mode != 0)
+            os_entry_list(&left, r->job->conflicts->kept);
+        os_entry_close(&left);
+    }
+}
+
 static int rebase_layer(const struct reconciliation *job, int layer, struct err *err)
 {
     struct rebase r = {.job = job, .build = os_stack_open_files(job->spec->build, err)};
@@ -286,9 +303,11 @@ static int rebase_layer(const struct reconciliation *job, int layer, struct err 
     /* What is nested too deeply for a walk is in no build, and stays. */
     rc = os_folder_walk(layer, WALK_LENIENT | WALK_ONE_DEVICE, rebase_entry, &r, err);
     os_entry_prune(layer, &r.obsolete);
+    report_hiding(&r, layer);
     if (rc == ERR_NONE && r.has_entries && syncfs(layer) != 0)
         rc = err_errno(err, ERR_IO, errno, "sync its files");
     text_free(&r.obsolete);
+    text_free(&r.hiding);
     if (r.base >= 0)
         close(r.base);
     close(r.build);
