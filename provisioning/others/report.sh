@@ -158,6 +158,7 @@ power_cut() {
     say "Pull $owner's plug now. $held is its address; this Pi counts until it answers again."
     watch_failover "$held" "$owner" "$log"
     status=$?
+    ((status != 0)) || say "Plug $owner in again."
     kill $! 2>/dev/null
     rm -f "$log"
     return $status
@@ -171,16 +172,18 @@ gap() {
 write_report() {
     echo "Covey, report of $self, $(date -Iseconds)"
     [[ -z $cut ]] || section "Power cut" echo "$outcome"
-    say "Asking the other Pis, writing to the card: half a minute"
+    say "Writing to the card: half a minute"
     section "Machine" describe_machine
     section "Radio" describe_radio
-    section "Broadcast" ask_others
+    section "Broadcast" echo "$broadcasts"
     section "Card" measure_card
     section "Kernel" sh -c 'dmesg 2>/dev/null | grep -iE "voltage|brcm|mmc|wlan|thrott|oom" | tail -n 60'
     section "Flock" agentctl bugreport -
 }
 
 status=0
+say "Asking the other Pis" # while all are on
+broadcasts=$(ask_others 2>&1 </dev/null)
 [[ -z $cut ]] || outcome=$(power_cut </dev/null) || status=3
 if ! write_report | without_secrets >"$file.new" || ! mv "$file.new" "$file"; then
     die "$file cannot be written"

@@ -22,7 +22,8 @@ PASSED = ("kernel on pi1", "kernel on pi2", "address-move", "address-router", "a
 class Trials(ImageTest):
     @classmethod
     def prepare(cls) -> None:
-        cls.small = cls.registry.push("small:1", Image([base()], {"Cmd": ["sh"]}))
+        cls.small = cls.registry.push("small:1", Image(
+            [base()], {"Cmd": ["sh"], "ExposedPorts": {"80/tcp": {}}}))
         cls.unserved = f"http://{HOST}:5999/small:1"  # quick, for the cases that are about the rest
 
     def setUp(self) -> None:

@@ -68,6 +68,8 @@ class Report(ReportTest):
         self.assertTrue(silent, said)
         self.assertLess(float(silent[1]), time.monotonic() - began)
         self.assertIn(silent[0], (self.flock.folder / "report").read_text())
+        self.assertIn(f"{owner.name}: 0 of 20", (self.flock.folder / "report").read_text())
+        self.assertIn(f"Plug {owner.name} in again", said)
         self.assertEqual(process.returncode, 0)
 
 

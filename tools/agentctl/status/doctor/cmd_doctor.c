@@ -309,7 +309,7 @@ static void look_for_backup(json_t *items, const json_t *status)
     case BACKUP_MISSING:
         add(items, "backup", DOCTOR_WARNING,
             "If this SD card fails, another node must create a new cluster key",
-            "the cluster key is on this card, and agentctl backup was never run", fix);
+            "the cluster key is on this card, and has no backup", fix);
         break;
     case BACKUP_OUTDATED:
         add(items, "backup", DOCTOR_WARNING,
@@ -551,7 +551,7 @@ const struct command doctor_command = {
             "Exit status: 0 all is good or there are only notes, 3 a problem was found, 4 no\n"
             "agent answers (the machine is still checked).\n\n"
             "--try checks every Pi as root, writes 33 MiB to each card, moves the virtual IP\n"
-            "there and back, and runs an image as the app doctor-trial, in two commits. If\n"
+            "there and back, and runs an image as the app doctor-trial, in three commits. If\n"
             "apps run, it asks before the move. It prints a report to paste into an issue,\n"
             "and exits with 3 also if something was not tried.\n\n"
             "--report also measures the hardware (WiFi, broadcasts, the SD card) and writes\n"

@@ -232,6 +232,9 @@ static void run_app(const struct trials *t, const char *image)
     char replicas[sizeof "18446744073709551615"], script[sizeof SCRIPT + PROOF_SIZE];
     const char *const add[] = {"image",  "add",       APP,  image, "--port", "none", "--replicas",
                                replicas, "--no-wait", "--", "sh",  "-c",     script, NULL};
+    /* The script opens none of the image's ports. With PROOF, find_app knows these settings. */
+    static const char *const unprobed[] = {"settings",           APP, "set", "readinessProbe=null",
+                                           ("args=[" PROOF "]"), NULL};
     struct err err = {0};
     size_t i;
 
@@ -243,7 +246,8 @@ static void run_app(const struct trials *t, const char *image)
     snprintf(script, sizeof script, SCRIPT, start.proof);
     /* With one replica its folder would count as data, and get copies. */
     snprintf(replicas, sizeof replicas, "%zu", start.pis > 2 ? start.pis : 2);
-    if (trial_run_command(t, add, false, NULL, &err) != ERR_NONE) {
+    if (trial_run_command(t, unprobed, false, NULL, &err) != ERR_NONE ||
+        trial_run_command(t, add, false, NULL, &err) != ERR_NONE) {
         trial_skip(t, CHECK, NULL, err.text, "correct that. Then " TRIAL_AGAIN);
     } else {
         (void)wait_until(&wait, check_start, &err);
