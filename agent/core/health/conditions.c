@@ -417,7 +417,7 @@ static const struct condition conditions[] = {
      {"It is retried. /var/lib/covey/packages/apt.log has the details.", {0}},
      CONDITION_TROUBLE, .trouble = "packages", .delay_s = 900},
     {"AppHeldBack", "app",
-     {"Fix the code or the setting of the app that has failed. An empty commit tries it again.", {0}},
+     {"Fix its code, image or setting, or give the change up with {}.", {"agentctl rollback {name}"}},
      CONDITION_TROUBLE, check_app_held, .trouble = "held/", .delay_s = 60, .is_note = true},
     {"WorkloadFails", "node", {"Run {} to see why. Push a fix or a revert.", {"agentctl apps"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "failing/", .delay_s = 60, .is_note = true},

@@ -39,8 +39,8 @@ static void advise_on_failure(const struct status_failed_push *push, struct find
         shorten_format(out->statement, sizeof out->statement, "Release %.10s failed: %s",
                        push->commit, describe_cause(push));
     advice_set(&out->next,
-               "Push a fix, or correct the setting if you have changed one. To read the "
-               "output, run: {}");
+               "Push a fix, or correct the setting or the image if you have changed one. To read "
+               "the output, run: {}");
     if (is_build)
         advice_add_command(&out->next, "agentctl builds %s", workload);
     else
