@@ -6,7 +6,6 @@
 #include "agent/runtime/os_resident.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
-#include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_disk_reserve.h"
 #include "agent/sys/os_file.h"
 
@@ -86,10 +85,10 @@ static void on_look(uv_timer_t *timer)
 {
     struct disk_watch *watch = timer->data;
     const struct node *node = watch->self->node;
-    struct disk_activity activity = {.has_waiters = os_disk_has_waiters()};
+    struct disk_activity activity = {.has_waiters = os_disk_has_waiters(&watch->counters)};
     enum disk_test test;
 
-    activity.is_known = os_disk_count_requests(watch->device, &activity.reads, &activity.writes);
+    activity.is_known = os_disk_count_requests(&watch->counters, &activity.reads, &activity.writes);
     test = disk_look(&watch->health, os_clock_now(), &activity);
     if (test != DISK_TEST_NONE)
         start_probe(watch, test);
@@ -112,8 +111,8 @@ int disk_watch_open(struct disk_watch *watch, struct err *err)
 
     if (rc != ERR_NONE)
         return rc;
-    if (os_stat(watch->self->config->state_dir, &st) == 0)
-        watch->device = st.st_dev;
+    watch->counters =
+        os_disk_open_counters(os_stat(watch->self->config->state_dir, &st) == 0 ? st.st_dev : 0);
     uv_timer_init(watch->self->loop, &watch->timer);
     watch->timer.data = watch;
     uv_timer_start(&watch->timer, on_look, 0, DISK_LOOK_MS);

@@ -6,6 +6,7 @@
 #include "agent/cluster/persist/persist.h"
 #include "agent/core/flock/disk.h"
 #include "agent/supervisor/instance/uv_instances.h"
+#include "agent/sys/os_disk_probe.h"
 
 struct disk_watch {
     struct self *self;
@@ -15,7 +16,7 @@ struct disk_watch {
     void *context;
     struct worker *worker; /* the agent stops it, and closes the timer */
     uv_timer_t timer;
-    uint64_t device;
+    struct os_disk_counters counters;
     struct disk_health health;
     bool full;
     bool is_store_damaged;

@@ -83,46 +83,72 @@ const char *os_disk_failure(int result)
     }
 }
 
-static bool read_columns(uint64_t device, uint64_t columns[STAT_COLUMNS])
+static int open_device_counters(uint64_t device)
 {
-    char path[64], text[512];
-    char *at = text;
+    char path[64];
 
     snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major(device), minor(device));
-    if (os_file_read_into(AT_FDCWD, path, 0, text, sizeof text) <= 0)
+    return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+/* The kernel writes such a file anew for each read from its start. */
+static bool read_counters(int fd, char *text, size_t size)
+{
+    ssize_t len = fd >= 0 ? pread(fd, text, size - 1, 0) : -1;
+
+    text[len > 0 ? len : 0] = '\0';
+    return len > 0;
+}
+
+static bool read_columns(int fd, uint64_t columns[STAT_COLUMNS])
+{
+    char text[512];
+    char *at = text;
+
+    if (!read_counters(fd, text, sizeof text))
         return false;
     for (size_t i = 0; i < STAT_COLUMNS; i++)
         columns[i] = strtoull(at, &at, 10);
     return true;
 }
 
+struct os_disk_counters os_disk_open_counters(uint64_t device)
+{
+    return (struct os_disk_counters){.device = open_device_counters(device),
+                                     .processes = open("/proc/stat", O_RDONLY | O_CLOEXEC)};
+}
+
 bool os_disk_has_requests(uint64_t device, uint64_t *finished)
 {
     uint64_t columns[STAT_COLUMNS] = {0};
+    int fd = open_device_counters(device);
 
-    (void)read_columns(device, columns);
+    (void)read_columns(fd, columns);
+    if (fd >= 0)
+        close(fd);
     *finished = columns[STAT_READS] + columns[STAT_WRITES] + columns[STAT_DISCARDS];
     return columns[STAT_IN_FLIGHT] > 0;
 }
 
-bool os_disk_count_requests(uint64_t device, uint64_t *reads, uint64_t *writes)
+bool os_disk_count_requests(const struct os_disk_counters *counters, uint64_t *reads,
+                            uint64_t *writes)
 {
     uint64_t columns[STAT_COLUMNS];
 
-    if (!read_columns(device, columns))
+    if (!read_columns(counters->device, columns))
         return false;
     *reads = columns[STAT_READS];
     *writes = columns[STAT_WRITES] + columns[STAT_DISCARDS]; /* fstrim keeps a card busy too */
     return *reads > 0 || *writes > 0;                        /* the counting can be switched off */
 }
 
-bool os_disk_has_waiters(void)
+bool os_disk_has_waiters(const struct os_disk_counters *counters)
 {
     static const char name[] = "\nprocs_blocked ";
-    char text[16384] = "";
+    char text[16384];
     const char *line;
 
-    (void)os_file_read_into(AT_FDCWD, "/proc/stat", 0, text, sizeof text);
+    (void)read_counters(counters->processes, text, sizeof text);
     line = strstr(text, name);
     return line != NULL && line[strlen(name)] != '0';
 }

@@ -24,14 +24,24 @@ int os_disk_probe(const char *dir, enum disk_probe probe);
  * or a missing permission. */
 const char *os_disk_failure(int result);
 
-/* Reads how many requests the block device @device, an st_dev, has finished. False: there is no
- * such device, as for tmpfs, overlayfs and btrfs. These three functions never wait for a disk.
- */
-bool os_disk_count_requests(uint64_t device, uint64_t *reads, uint64_t *writes);
+/* The kernel's counters. They stay open, because opening them costs more than reading them. None of
+ * the functions below waits for a disk. */
+struct os_disk_counters {
+    int device, processes; /* -1: there are none */
+};
+
+/* @device is an st_dev. They are never closed. */
+struct os_disk_counters os_disk_open_counters(uint64_t device);
+
+/* Reads how many requests the block device has finished. False: there is no such device, as for
+ * tmpfs, overlayfs and btrfs. */
+bool os_disk_count_requests(const struct os_disk_counters *counters, uint64_t *reads,
+                            uint64_t *writes);
+
+/* Whether any process waits for any disk. */
+bool os_disk_has_waiters(const struct os_disk_counters *counters);
 
 /* Whether @device is working on a request. *@finished counts those of all kinds. */
 bool os_disk_has_requests(uint64_t device, uint64_t *finished);
-
-bool os_disk_has_waiters(void); /* whether any process waits for any disk */
 
 #endif

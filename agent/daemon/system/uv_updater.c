@@ -17,6 +17,7 @@
 #define MACHINE_RUN_DIR "/run/covey" /* an agent with another one shares its machine */
 #define IDLE_MS 4000                 /* between two steps */
 #define ACTIVE_MS 1000               /* the same during an update */
+#define CHECK_MS 12000               /* between checks for replaced files, outside an update */
 #define READ_MS 600000               /* the processes are read at least this often */
 
 static void step(struct updater *updater);
@@ -79,11 +80,13 @@ static void start_check(struct updater *updater)
 {
     uint64_t number = node_processes_number(updater->self->node);
     struct check_task task = {updater, os_clock_now(), false};
+    bool is_due = system_is_active(&updater->update.value) ||
+                  mono_diff(task.began, updater->checked_at) >= CHECK_MS;
 
     task.is_forced = number != updater->checked_number ||
                      updater->update.value.phase == SYSTEM_RESTARTING ||
                      mono_diff(task.began, updater->read_at) >= READ_MS;
-    if (updater->is_checking ||
+    if (updater->is_checking || !(is_due || task.is_forced) ||
         task_start(*updater->reader, run_check, on_checked, &task, sizeof task, NULL) != ERR_NONE)
         return;
     updater->is_checking = true;
