@@ -5,6 +5,10 @@
 #include <string.h>
 
 #define ARENA_CHUNK 8192 /* bytes of payload of a usual chunk */
+/* The same once the arena has grown. agentd's malloc maps such a chunk by itself, so an old desired
+ * state leaves no gaps in the heap. */
+#define LARGE_CHUNK ((size_t)128 * 1024)
+#define GROWN_TOTAL ((size_t)64 * 1024)
 
 struct arena_chunk {
     struct arena_chunk *older;
@@ -14,7 +18,8 @@ struct arena_chunk {
 
 static struct arena_chunk *chunk_new(struct arena *arena, size_t need)
 {
-    size_t size = need > ARENA_CHUNK ? need : ARENA_CHUNK;
+    size_t usual = arena->total < GROWN_TOTAL ? ARENA_CHUNK : LARGE_CHUNK;
+    size_t size = need > usual ? need : usual;
     struct arena_chunk *chunk;
 
     if (size > SIZE_MAX - sizeof *chunk)
@@ -26,7 +31,7 @@ static struct arena_chunk *chunk_new(struct arena *arena, size_t need)
     chunk->size = size;
     arena->total += sizeof *chunk + size;
     /* A piece with a chunk of its own goes behind the newest, whose rest stays in use. */
-    if (need > ARENA_CHUNK && arena->newest != NULL) {
+    if (need > usual && arena->newest != NULL) {
         chunk->older = arena->newest->older;
         arena->newest->older = chunk;
     } else {
