@@ -19,6 +19,7 @@ from report import PATIENCE
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))
+from agentd_unit import AGENTD_ENVIRONMENT
 from catalog_files import write_example
 from control_groups import remove_groups
 from polling import Timeout, eventually
@@ -135,6 +136,7 @@ class Pi:
                 os.path.join(self.disk, "agent.yaml"),
                 stdout=log,
                 stderr=log,
+                env={**os.environ, **AGENTD_ENVIRONMENT},
             )
 
     def answers(self):

@@ -20,6 +20,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import steps
+from agentd_unit import AGENTD_ENVIRONMENT
 from catalog_files import copy_app
 from cluster_yaml import CLUSTER, OLD_DEFAULTS
 from control_groups import remove_groups
@@ -107,7 +108,7 @@ class Pi:
             self.process = subprocess.Popen(
                 [str(word) for word in self.inside(programs / "agentd", "--config", self.config)],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
-                env={**os.environ, **self.flock.bus(self.name)})
+                env={**os.environ, **AGENTD_ENVIRONMENT, **self.flock.bus(self.name)})
         if not wait:
             return
         eventually(lambda: self.ctl("status").status != 4 or self.process.poll() is not None,
