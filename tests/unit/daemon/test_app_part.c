@@ -41,9 +41,32 @@ static void only_unrelated_pushed_apps_are_left_out(void **state)
     free(running);
 }
 
+static void an_app_with_the_same_host_stays(void **state)
+{
+    static const char *const none[] = {NULL}, *const shop[] = {"shop.example.org", NULL},
+                             *const all[] = {"*.example.org", NULL},
+                             *const blog[] = {"blog.local", NULL};
+    static const struct desired_links pushed = {none, .is_pushed = true};
+    struct desired_workload workloads[] = {{.name = "blog", .app = "blog", .links = &pushed},
+                                           {.name = "shop", .app = "shop", .links = &pushed},
+                                           {.name = "web", .app = "web", .links = &pushed}};
+    struct desired_route routes[] = {{.app = "blog", .hosts = blog},
+                                     {.app = "shop", .hosts = shop},
+                                     {.app = "web", .hosts = all}};
+    const struct desired desired = {
+        .workloads = workloads, .workload_count = 3, .routes = routes, .route_count = 3};
+    struct recipe *part = app_part_choose(&(struct recipe){.head = "head"}, &desired, "shop");
+
+    (void)state;
+    assert_string_equal(recipe_find_source(part, "apps/blog/blog.yaml"), "");
+    assert_string_equal(recipe_find_source(part, "apps/web/web.yaml"), "head");
+    free(part);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(only_unrelated_pushed_apps_are_left_out)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(only_unrelated_pushed_apps_are_left_out),
+                                       cmocka_unit_test(an_app_with_the_same_host_stays)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

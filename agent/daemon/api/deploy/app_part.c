@@ -27,6 +27,22 @@ static void list_needed(const struct desired *desired, struct app_names *needed)
     }
 }
 
+/* Another app's Route can give a host of @app its certificate. */
+static void list_sharing_hosts(const struct desired *desired, const char *app,
+                               struct app_names *needed)
+{
+    for (size_t i = 0; i < desired->route_count; i++) {
+        const struct desired_route *own = &desired->routes[i];
+
+        if (strcmp(own->app, app) != 0)
+            continue;
+        for (const char *const *host = own->hosts; *host != NULL; host++)
+            for (size_t k = 0; k < desired->route_count; k++)
+                if (desired_route_has_host(&desired->routes[k], *host))
+                    app_names_add(needed, desired->routes[k].app);
+    }
+}
+
 struct recipe *app_part_choose(const struct recipe *running, const struct desired *desired,
                                const char *app)
 {
@@ -39,6 +55,7 @@ struct recipe *app_part_choose(const struct recipe *running, const struct desire
     part->count = 0;
     app_names_add(&needed, app);
     list_needed(desired, &needed);
+    list_sharing_hosts(desired, app, &needed);
     for (size_t i = 0; i < desired->workload_count && !needed.no_memory; i++) {
         const char *other = desired->workloads[i].app;
 

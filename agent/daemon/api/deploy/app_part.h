@@ -6,7 +6,7 @@
 #include "agent/desired/desired.h"
 
 /* Returns the recipe of @running, in which those pushed apps but @app are left out that no other
- * app names. The caller frees it. NULL: there is no memory. */
+ * app names, and that share no host with it. The caller frees it. NULL: there is no memory. */
 struct recipe *app_part_choose(const struct recipe *running, const struct desired *desired,
                                const char *app);
 

@@ -179,7 +179,7 @@ static int remove_unrecorded(const char *state_dir, const char *part, const char
     int rc = ERR_NONE;
 
     for (const char *id; rc == ERR_NONE && (id = next_id(folder)) != NULL;)
-        if (!read_record(state_dir, id, &info) && !is_listed(keep, id))
+        if (!is_listed(keep, id) && !read_record(state_dir, id, &info))
             rc = results_remove(state_dir, id, err);
     if (folder != NULL)
         closedir(folder);

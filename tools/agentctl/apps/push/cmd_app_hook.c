@@ -21,6 +21,7 @@
 #include "tools/agentctl/apps/push/os_repository.h"
 #include "tools/agentctl/apps/push/summary.h"
 #include "tools/agentctl/generate/compose/compose.h"
+#include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/repository/branch/branch.h"
 #include "tools/agentctl/repository/branch/os_precedence.h"
@@ -265,6 +266,17 @@ static int submit(const struct context *context, const struct git_repo *cluster,
     return err_set(err, ERR_CONFLICT, "too many pushes have arrived at once: push again");
 }
 
+/* The state in which the pushed @app has passed. Only the advice after a first push depends on all
+ * other apps. */
+static struct desired *load_passed(const struct context *context, const struct git_repo *cluster,
+                                   const char *app, const struct accepted *accepted)
+{
+    struct desired *part =
+        accepted->is_first ? NULL : commit_files_fetch_for_app(context, app, NULL);
+
+    return part != NULL ? part : git_load_desired(cluster, accepted->commit);
+}
+
 /* Errors: ERR_DEGRADED (the reason has been printed), and others with a message. */
 static int deploy(const struct context *context, const struct git_repo *cluster,
                   struct import *import, struct text *leftovers, struct err *err)
@@ -295,7 +307,7 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
     print_prefixed(VERDICT_PREFIX, leftovers->data);
     print_conflicts(context, import->name, began_ms);
     if (verdict == VERDICT_GOOD) {
-        struct desired *desired = git_load_desired(cluster, accepted.commit);
+        struct desired *desired = load_passed(context, cluster, import->name, &accepted);
 
         print_summary(context, desired, import->name);
         apps_print_urls(context, desired, import->name, accepted.is_first);
