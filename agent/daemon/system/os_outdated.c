@@ -128,6 +128,22 @@ static uint64_t digest_folders(const struct os_outdated *check)
     return digest;
 }
 
+/* Adds to @digest the folders from the offset @first on, unless they have changed since the Unix
+ * time @began. Such a folder is then missing from the digest, which causes another reading. */
+static uint64_t add_unchanged_folders(const struct os_outdated *check, uint64_t digest,
+                                      size_t first, int64_t began)
+{
+    for (size_t at = first; at < check->folders_size; at += strlen(check->folders + at) + 1) {
+        uint64_t longer = add_change_time(digest, check->folders + at);
+        struct stat info;
+
+        /* The file system's clock lags a little. */
+        if (os_stat(check->folders + at, &info) == 0 && info.st_ctime < began - 1)
+            digest = longer;
+    }
+    return digest;
+}
+
 /* ---- processes ---- */
 
 /* An app's own files change with its commits, and Covey's with an upgrade that keeps the shims. */
@@ -313,20 +329,22 @@ static void check_processes(struct os_outdated *check)
     closedir(proc);
 }
 
-/* The digest is from before the processes are read, so that no change in between is missed. A new
- * folder therefore costs one more reading. */
+/* The digest is from before the processes are read, so that no change in between is missed. */
 void os_outdated_check(struct os_outdated *check, bool is_forced)
 {
     uint64_t packages_digest = add_change_time(0, PACKAGE_FILES);
+    int64_t began = os_clock_wall_ms() / 1000;
     uint64_t digest;
+    size_t watched;
 
     watch_folder_of(check, PACKAGE_FILES);
+    watched = check->folders_size;
     digest = digest_folders(check);
     if (is_forced || check->found.file[0] != '\0' || digest != check->folders_digest)
         check_processes(check);
     if (is_forced || check->firmware[0] != '\0' || packages_digest != check->packages_digest)
         find_firmware(check);
-    check->folders_digest = digest;
+    check->folders_digest = add_unchanged_folders(check, digest, watched, began);
     check->packages_digest = packages_digest;
     find_reboot(check);
 }
