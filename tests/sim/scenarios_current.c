@@ -298,6 +298,24 @@ static void play_lone_boots(struct cluster *c, size_t node)
     cluster_drain(c, other, false);
 }
 
+/* The router reaches first one node, and then only the other. Begins and ends with db.0 on @node.
+ */
+static void play_swapped_isolation(struct cluster *c, size_t node)
+{
+    size_t other = 1 - node;
+
+    cluster_run(c, 2 * QUIET_MS);
+    cluster_partition(c, UINT64_C(1) << node, 1);
+    expect_on(c, (int)other, 2 * QUIET_MS, "while its node is cut off");
+    cluster_partition(c, UINT64_C(1) << node, 2);
+    expect_on(c, -1, QUIET_MS, "while only the replaced node reaches the router");
+    cluster_heal(c);
+    expect_on(c, (int)other, 3 * QUIET_MS, "after both nodes were cut off");
+    cluster_drain(c, other, true);
+    expect_on(c, (int)node, QUIET_MS, "after a drain");
+    cluster_drain(c, other, false);
+}
+
 void play_failover_rules(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
@@ -328,6 +346,7 @@ void play_failover_rules(struct scenario_run *run)
     expect_no_failover(c, owner, "with an old copy");
 
     play_lone_boots(c, node);
+    play_swapped_isolation(c, node);
     cluster_run(c, 2 * QUIET_MS);
     cluster_power_cut(c, 1 - node, 2 * QUIET_MS);
     expect_on(c, owner, QUIET_MS, "without the other node");

@@ -26,8 +26,9 @@ static size_t count_other_workers(const struct data *data, bool must_be_present)
 
 /* When a majority was last known to have the same claims as this node; MONO_ZERO: it is not now.
  * A takeover needs the lease, and so a majority too, except on two nodes. There the other node
- * counts only as of its last frame, because this one may have been stalled since. */
-static mono_t find_agreement(const struct data *data)
+ * counts only as of its last frame, because this one may have been stalled since. A failover may
+ * also be among the records that have not arrived yet from a node that has just returned. */
+static mono_t find_agreement(const struct data *data, bool may_fail_over)
 {
     const struct flock *flock = data->flock;
     mono_t at = data->core->now;
@@ -37,6 +38,8 @@ static mono_t find_agreement(const struct data *data)
         struct member_view view;
 
         if (!peer->self && !data_peer_agrees(data, peer))
+            continue;
+        if (!peer->self && may_fail_over && flock_may_lack_records(flock, peer))
             continue;
         agreeing++;
         if (!peer->self && flock->peer_count == 2)
@@ -49,7 +52,7 @@ static mono_t find_agreement(const struct data *data)
 static mono_t find_sure_until(const struct data *data, const struct local_folder *folder,
                               int64_t delay_ms)
 {
-    mono_t agreed = find_agreement(data);
+    mono_t agreed = find_agreement(data, true);
 
     return mono_is_zero(agreed) ? folder->sure_until
                                 : mono_max(folder->sure_until, mono_add(agreed, delay_ms));
@@ -134,10 +137,11 @@ static void update_folder(struct data *data, struct local_folder *folder, bool i
 {
     int64_t delay_ms = find_delay_ms(data, folder->seen.instance);
     bool is_chosen = folder->seen.is_sole || folder->is_assigned;
-    bool is_sure = !is_in_doubt(data, folder, delay_ms) || !mono_is_zero(find_agreement(data));
+    bool is_sure =
+        !is_in_doubt(data, folder, delay_ms) || !mono_is_zero(find_agreement(data, delay_ms > 0));
 
     assert(is_sure || !is_chosen);
-    data->changed = data->changed || (is_sure && !folder->was_sure);
+    data->changed = data->changed || is_sure != folder->was_sure;
     folder->was_sure = is_sure;
     if (delay_ms > 0)
         folder->sure_until = find_sure_until(data, folder, delay_ms);

@@ -48,6 +48,7 @@ struct peer {
     struct absence absence;
     const struct desired_map *labels;
     mono_t reset_at;    /* its restart dropped its records; MONO_ZERO: all have come again since */
+    mono_t matched_at;  /* of its last probe that showed the same records as this node has */
     mono_t called_dead; /* when its last probe said that this node is dead; else MONO_ZERO */
     mono_t unheard_until; /* it has said so again, although this node had answered */
 };
@@ -126,7 +127,9 @@ bool flock_present(const struct peer *peer);                    /* alive or susp
 int64_t flock_seek_ms(const struct flock *flock);               /* implements node_seek_ms */
 bool flock_usable(struct flock *flock, struct peer *peer);      /* may be given work now */
 bool flock_settling(struct flock *flock, struct peer *peer);    /* has only just returned */
-bool flock_streams(const struct flock *flock, node_id peer);    /* it is reachable only over TCP */
+/* Whether this node may still lack what @peer has published while they had no contact. */
+bool flock_may_lack_records(const struct flock *flock, const struct peer *peer);
+bool flock_streams(const struct flock *flock, node_id peer); /* it is reachable only over TCP */
 /* Whether the machine of @peer is shown to be gone. It is still usable during the hold-down. */
 bool flock_is_gone(const struct flock *flock, const struct peer *peer);
 /* Whether @peer is dead although its machine answers, as when only its agent has ended. */

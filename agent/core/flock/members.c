@@ -5,8 +5,9 @@
 
 #include "agent/core/flock/flock.h"
 
-#define PAUSE_MS 3000  /* a timer that is this late means that the process stood still */
-#define STALE_MS 10000 /* after that, until the probes have found the members that are gone */
+#define PAUSE_MS 3000     /* a timer that is this late means that the process stood still */
+#define CATCH_UP_MS 30000 /* for all records of a member that has returned */
+#define STALE_MS 10000    /* after that, until the probes have found the members that are gone */
 /* A dead member is probed every 3 to 15 s, by a datagram and over TCP at once. Two probes in a row
  * may be lost. */
 #define REPEAT_MIN_MS 2000
@@ -128,14 +129,26 @@ bool flock_unheard_by(const struct peer *peer, mono_t now)
     return flock_present(peer) && mono_before(now, peer->unheard_until);
 }
 
+/* In a large cluster, two nodes may seldom have the same records, so time counts too. */
+bool flock_may_lack_records(const struct flock *flock, const struct peer *peer)
+{
+    mono_t resumed = mono_add(flock->stale_until, -STALE_MS);
+    mono_t contact = mono_max(peer->since, resumed);
+
+    return mono_before(peer->matched_at, contact) &&
+           mono_before(flock->core->now, mono_add(contact, CATCH_UP_MS));
+}
+
 static void note_root(struct flock *flock, node_id from, uint64_t root)
 {
     struct peer *peer = flock_find(flock, from);
 
-    if (peer == NULL || mono_is_zero(peer->reset_at) || root != records_root(flock->records))
+    if (peer == NULL || root != records_root(flock->records))
         return;
+    if (!mono_is_zero(peer->reset_at) || flock_may_lack_records(flock, peer))
+        flock->members_changed = true;
     peer->reset_at = MONO_ZERO;
-    flock->members_changed = true;
+    peer->matched_at = flock->core->now;
 }
 
 static void handle_probe(struct flock *flock, const struct node_event_message *event)

@@ -13,6 +13,16 @@ static void note_lease(struct work *work, const struct process *process, mono_t 
     replaced_note_lease(work->data, process->instance->name, runs_under_it, until);
 }
 
+/* A doubt about the folder comes with time alone, so the last permission to start may be older than
+ * the doubt. The next update of the instance decides anew. */
+static void forbid_if_replaced(struct work *work, struct process *process)
+{
+    const struct desired_workload *w = process->instance->workload;
+
+    if (w != NULL && replaced_is_possible(work->data, kept_binding(work, w, 0)))
+        process_step(work, process, &(struct supervise_event){.type = SUPERVISE_FORBID});
+}
+
 void singletons_apply_changes(struct work *work)
 {
     struct singleton_news news;
@@ -29,6 +39,8 @@ void singletons_apply_changes(struct work *work)
                 if (news.held)
                     note_lease(work, processes[k], news.until);
                 if (processes[k]->machine.leased != news.held) {
+                    if (news.held)
+                        forbid_if_replaced(work, processes[k]);
                     process_step(work, processes[k], &event);
                     concern_mark(work, work->instances[i]->workload);
                 }
