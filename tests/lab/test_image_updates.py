@@ -1,6 +1,5 @@
 """docs/guides/images.md: rollbacks, failed updates, resets, and newer images."""
 
-import functools
 import json
 import shutil
 import time
@@ -71,8 +70,10 @@ class UpdateTest(ImageTest):
     make = Flock
 
     @classmethod
-    @functools.cache
     def start_tls(cls) -> None:
+        """An earlier case may have started it, and another one stopped it."""
+        if f":{WITH_TLS} " in cls.flock.inside("ap", "ss", "-Hltn").stdout:
+            return
         folder = cls.flock.folder
         files = f"certificate: {folder}/certs/ca-certificates.crt, key: {folder}/tls.key"
         tls = "tls: {{" + files + "}}"
