@@ -117,6 +117,9 @@ install_packages() {
         dpkg -s covey-workloads >/dev/null 2>&1 || rm -f covey-workloads*
         ls "$1"/*.deb' sh "$folder") || return
     mapfile -t files <<<"$said"
+    # Old lists may name a file of a new dependency that Debian has replaced since.
+    on "$1" apt-get install -qq -y --allow-downgrades --download-only "${files[@]}" &>/dev/null ||
+        apt_on "$1" update -qq || true
     said=$(apt_on "$1" install -qq -y --allow-downgrades "${files[@]}") || { echo "$said" && return 1; }
     echo "package covey: $(package_version "$1") (before: ${before:-none})"
     on "$1" rm -r "$folder"

@@ -20,7 +20,7 @@ PACKAGE = "covey_1~deb13u1_arm64.deb"
 
 
 class Upgrade(unittest.TestCase):
-    def upgrade(self, *packages: str, fault: str = "") -> str:
+    def upgrade(self, *packages: str, fault: str = "", system: bool = True) -> str:
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name in ("upgrade", "reach"):
             shutil.copy(OTHERS / f"{name}.sh", folder / f"agent-{name}")
@@ -30,7 +30,8 @@ class Upgrade(unittest.TestCase):
         (folder / "agentctl").write_text("#!/bin/sh\n")
         (folder / "agentctl").chmod(0o755)
         result = subprocess.run(
-            ["bash", "agent-upgrade", "--system", *packages, "--", "pi2=there", "pi3=here"],
+            ["bash", "agent-upgrade", *["--system"] * system, *packages, "--", "pi2=there",
+             "pi3=here"],
             cwd=folder, env={"COVEY_SSH": "sh pi", "PATH": f"{folder}:{os.environ['PATH']}"},
             capture_output=True, text=True, check=False, timeout=30)
         return result.stdout + result.stderr
@@ -75,11 +76,19 @@ class Upgrade(unittest.TestCase):
             (apt / "config").write_text(f'Dir "{apt}";\n')
             (apt / "var/lib/dpkg/status").touch()
             fcntl.lockf(self.enterContext((apt / lock).open("w")), fcntl.LOCK_EX)
-            said = self.upgrade(PACKAGE, fault="*tar*) cat >/dev/null ;;\n"
+            said = self.upgrade(PACKAGE, fault="*tar*) cat >/dev/null ;;\n*download-only*) ;;\n"
                                 f"*apt-get*{verb}*) APT_CONFIG={apt}/config apt-get {verb} "
                                 f"|| {{ rm {apt / lock}; exit 100; }} ;;")
             self.assertIn("pi2: waiting for another apt", said)
             self.assertIn("are upgraded", said)
+
+    def test_old_package_lists_are_renewed(self) -> None:
+        """They name a file of a new dependency that Debian has replaced since."""
+        said = self.upgrade(PACKAGE, system=False, fault=(
+            "*tar*) cat >/dev/null ;;\n*apt-get*update*) touch $1.renewed ;;\n"
+            "*apt-get*install*) [ -e $1.renewed ] || { echo E: Failed to fetch >&2; exit 100; } ;;"))
+        self.assertIn("all 2 are upgraded", said)
+        self.assertNotIn("E: ", said)
 
     def test_why_ssh_fails(self) -> None:
         for error, advice in (("Permission denied (publickey).", "Start-Service ssh-agent"),
