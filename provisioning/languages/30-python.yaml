@@ -409,7 +409,7 @@ rules:
   - {uses: pydub|ffmpeg.python, packages: ffmpeg}
   - {uses: pytesseract, packages: tesseract-ocr}
   - {uses: pdf2image, packages: poppler-utils}
-  - {uses: pyzbar, packages: libzbar0}
+  - {uses: pyzbar, packages: python3-zbar} # for its library, whose own name differs on Debian 13
   - {uses: cairosvg|cairocffi, packages: libcairo2}
   - {uses: opencv.python, packages: libgl1}
   - {uses: psycopg2, packages: libpq5, buildPackages: "gcc, libc6-dev, python3-dev, libpq-dev"}
