@@ -86,7 +86,7 @@ class Upgrade(unittest.TestCase):
         """They name a file of a new dependency that Debian has replaced since."""
         said = self.upgrade(PACKAGE, system=False, fault=(
             "*tar*) cat >/dev/null ;;\n*apt-get*update*) touch $1.renewed ;;\n"
-            "*apt-get*install*) [ -e $1.renewed ] || { echo E: Failed to fetch >&2; exit 100; } ;;"))
+            "*apt-get*install*) [ -e $1.renewed ] || { echo E: Not Found >&2; exit 100; } ;;"))
         self.assertIn("all 2 are upgraded", said)
         self.assertNotIn("E: ", said)
 

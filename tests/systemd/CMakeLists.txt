@@ -60,10 +60,12 @@ cmake_host_system_information(RESULT own_release QUERY DISTRIB_VERSION_ID)
 covey_machine_test(package.life tests/systemd/packages ${packages}/${own_release})
 covey_machine_test(package.cards tests/systemd/cards ${packages}/12 12)
 covey_machine_test(package.first_boot tests/systemd/first-boot ${packages}/12 12)
-set_tests_properties(package.life PROPERTIES FIXTURES_REQUIRED packages_${own_release})
+covey_machine_test(package.upgrade ${SYSTEM_PYTHON} -B tests/systemd/test_upgrade.py ${packages}/${own_release})
+set_tests_properties(package.life package.upgrade PROPERTIES FIXTURES_REQUIRED packages_${own_release})
 set_tests_properties(package.cards package.first_boot PROPERTIES FIXTURES_REQUIRED packages_12)
 
 # These need no packages, or make their own.
+covey_machine_test(package.names ${SYSTEM_PYTHON} -B tests/provisioning/test_package_names.py)
 covey_machine_test(package.cards_from_source tests/systemd/cards-from-source)
 covey_machine_test(package.compile ${SYSTEM_PYTHON} -B tests/systemd/test_install.py --compile 13)
 covey_machine_test(package.isolation tests/systemd/isolation ${CMAKE_BINARY_DIR})

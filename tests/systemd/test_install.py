@@ -1,14 +1,16 @@
 """Types the README's commands for Pis that already run, on two containers with systemd (pis), up to
-the example answering on its virtual IP.
+the example, a pushed app and an image answering on the virtual IP.
 
     test_install.py PACKAGES [12|13]     a folder of package.sh; by default this machine's release
-    test_install.py --compile [12|13]    no packages: each Pi compiles the source, which takes long
+    test_install.py --compile [12|13]    from a clone of the last commit, which each Pi compiles
 """
 
+import json
 import os
 import platform
 import pty
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -20,6 +22,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/lib"))
+sys.path.append(str(ROOT / "tests/lab"))  # last, because its tests have names of this folder
+import debian_images  # noqa: E402
 from catalog_files import write_example  # noqa: E402
 from polling import eventually  # noqa: E402
 
@@ -29,6 +33,7 @@ MEMORY = Path(f"/var/tmp/covey-install{os.getpid()}")
 FOLDER = MEMORY / MEMORY.name
 HOME = FOLDER / "pc"
 ADDRESS = "10.77.0.240"  # the virtual IP that bootstrap chooses
+REGISTRY = "10.77.0.100:5000"  # on the PC
 PYTHON = {"12": "3.11", "13": "3.13"}
 PASSWORD = "raspberry"
 LIMIT_S = 1500  # below the TIMEOUT in CMakeLists.txt
@@ -69,8 +74,8 @@ def type_in(folder, block):
     return text
 
 
-def readme_block(containing):
-    section = (ROOT / "README.md").read_text().partition("\n## Install")[2].partition("\n## ")[0]
+def readme_block(containing, source=ROOT):
+    section = (source / "README.md").read_text().partition("\n## Install")[2].partition("\n## ")[0]
     return next(block for block in re.findall(r"^```\w*\n(.*?)^```", section, re.S | re.M)
                 if containing in block)
 
@@ -80,24 +85,30 @@ def make_repository(folder):
     on_pc(f"cd {folder}; git init -q -b main; git add .; git commit -qm first")
 
 
+def clone():
+    on_pc(f"git clone -q {ROOT.as_uri()} clone")
+    return HOME / "clone"
+
+
 def describe():
     return "".join(on_pc(f"ssh {name} 'agentctl status; agentctl events; "
                          "sudo -n journalctl -n 30 -u agentd'", check=False).stdout
                    for name in NAMES)
 
 
-def request(host, path, options=""):
+def request(host, path, options="", address=ADDRESS):
     """The body of a successful answer over verified HTTPS, or else ""."""
     done = on_pc(f"curl --fail-with-body -sS -m 30 --noproxy '*' --cacert ca.crt {options} "
-                 f"--resolve {host}.local:443:{ADDRESS} 'https://{host}.local{path}'", check=False)
+                 f"--resolve {host}.local:443:{address} 'https://{host}.local{path}'", check=False)
     if done.returncode != 0:
         print(f"{host}.local{path}: {done.stdout}", flush=True)
         return ""
     return done.stdout
 
 
-def await_answer(host, path, options=""):
-    return eventually(lambda: request(host, path, options), lambda: host + describe(), WAIT_S)
+def await_answer(host, path, options="", address=ADDRESS):
+    return eventually(lambda: request(host, path, options, address), lambda: host + describe(),
+                      WAIT_S)
 
 
 def write_requirements(folder, requirements):
@@ -158,11 +169,35 @@ class TwoPis(unittest.TestCase):
 
     def install(self):
         has_download = TwoPis.source != "--compile"
-        said = type_in(self.unpack_download() if has_download else HOME / "covey",
+        said = type_in(self.unpack_download() if has_download else clone(),
                        readme_block("setup.sh"))
         self.assertNotRegex(said, "(?m)^E: ")
         self.assertEqual(said.count("nothing is compiled"), len(NAMES) * has_download)
+        for name in NAMES:
+            compiler = on_pc(f"ssh -n {name} command -v gcc", check=False).stdout
+            self.assertEqual(compiler, "" if has_download else "/usr/bin/gcc\n")
         self.wait_for("members=2")
+
+    def publish(self, name, image):
+        """Starts the PC's registry, with that one of debian_images."""
+        (HOME / "registry.yaml").write_text(json.dumps({
+            "version": "0.1", "http": {"addr": REGISTRY},
+            "storage": {"filesystem": {"rootdirectory": str(HOME / "registry")}}}))
+        registry = subprocess.Popen([PIS, "pc", "docker-registry", "serve", HOME / "registry.yaml"],
+                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(registry.wait)
+        self.addCleanup(registry.kill)
+        eventually(lambda: REGISTRY in on_pc("ss -Hltn").stdout, "the registry listens", WAIT_S)
+        options = [f"--config.cmd={word}" for word in image.config["Cmd"]]
+        options += [f"--config.exposedports={port}" for port in image.config["ExposedPorts"]]
+        options += [f"--config.workingdir={image.config['WorkingDir']}"]
+        on_pc(f"umoci init --layout image; umoci new --image image:new; "
+              f"umoci config --image image:new {shlex.join(options)}")
+        for layer in image.layers:
+            (HOME / "layer.tar").write_bytes(layer.archive)
+            on_pc("umoci raw add-layer --image image:new layer.tar")
+        on_pc("NO_PROXY='*' skopeo copy --dest-tls-verify=false oci:image:new "
+              f"docker://{REGISTRY}/{name}")
 
     def bootstrap(self):
         type_in(HOME, "ssh pi1 agentctl bootstrap --yes")
@@ -182,7 +217,21 @@ class TwoPis(unittest.TestCase):
 
 
 class Install(TwoPis):
-    def test_the_example_answers_on_the_virtual_ip(self):
+    more_packages = ("python3-venv", "crun")
+
+    def deploy_app_and_image(self):
+        (HOME / "shop").mkdir()
+        (HOME / "shop/index.html").write_text("from source")
+        (HOME / "shop/Procfile").write_text("web: python3 -m http.server $PORT\n")
+        make_repository("shop")
+        type_in(HOME / "shop", "git push covey@pi1.local:shop.git main")
+        page = debian_images.Layer().file("/www/index.html", "from an image")
+        self.publish("hello:1", debian_images.Image([debian_images.base(), page], {
+            "Cmd": ["httpd", "-f"], "WorkingDir": "/www",
+            "ExposedPorts": debian_images.ports("80/tcp")}))
+        type_in(HOME, f"ssh covey@pi1.local image add hello http://{REGISTRY}/hello:1")
+
+    def test_the_example_an_app_and_an_image_answer_on_the_virtual_ip(self):
         self.install()
         write_example(HOME / "cluster")
         make_repository("cluster")
@@ -191,6 +240,10 @@ class Install(TwoPis):
             "ssh pi2 agentctl vip", check=False).stdout), describe, WAIT_S)[0]
         request = f"curl -fsS --noproxy '*' -m 10 -H 'Host: api.local' http://{address}/ready"
         eventually(lambda: on_pc(request, check=False).returncode == 0, describe, WAIT_S)
+        self.deploy_app_and_image()
+        on_pc("curl -fsS --noproxy '*' -O http://pi1.local:8800/ca.crt")
+        self.assertEqual(await_answer("shop", "/", address=address), "from source")
+        self.assertEqual(await_answer("hello", "/", address=address), "from an image")
         self.wait_for("healthy")
         print(f"{address} answers.", on_pc("ssh pi1 agentctl status").stdout)
         self.check_units()
