@@ -26,16 +26,14 @@ static bool is_write_due(const struct disk_health *disk, mono_t now)
     return mono_reached(mono_add(now, early_ms), disk->write_at);
 }
 
-/* @is_at_rest: no request has ended or waits, so the file system cannot have turned read-only. */
-static enum disk_test choose_test(struct disk_health *disk, mono_t now, bool is_at_rest)
+static enum disk_test choose_test(struct disk_health *disk, mono_t now)
 {
     bool reaches_device = ++disk->looks % DISK_READ_LOOKS == 0;
-    enum disk_test between = is_at_rest ? DISK_TEST_NONE : DISK_TEST_OPEN;
 
     if (problem_is_disk_failure(disk->problem)) /* only a write ends a failure */
         return reaches_device ? DISK_TEST_WRITE : DISK_TEST_NONE;
     if (!is_write_due(disk, now))
-        return reaches_device ? DISK_TEST_READ : between;
+        return reaches_device ? DISK_TEST_READ : DISK_TEST_OPEN;
     disk->write_at = mono_add(mono_max(disk->write_at, now), DISK_WRITE_MS);
     return DISK_TEST_WRITE;
 }
@@ -45,7 +43,6 @@ enum disk_test disk_look(struct disk_health *disk, mono_t now, const struct disk
     bool has_written = activity->writes != disk->activity.writes;
     bool has_progress = has_written || activity->reads != disk->activity.reads;
     bool may_block_writes = activity->is_known && activity->has_waiters && !has_written;
-    bool is_at_rest = activity->is_known && !activity->has_waiters && !has_progress;
 
     disk->activity = *activity;
     disk->suspect_looks = may_block_writes ? disk->suspect_looks + 1 : 0;
@@ -53,7 +50,7 @@ enum disk_test disk_look(struct disk_health *disk, mono_t now, const struct disk
         disk->write_at = mono_add(now, DISK_WRITE_MS);
     if (disk->running == DISK_TEST_NONE) {
         disk->stalled_looks = 0;
-        disk->running = choose_test(disk, now, is_at_rest);
+        disk->running = choose_test(disk, now);
         return disk->running;
     }
     if (!has_progress)

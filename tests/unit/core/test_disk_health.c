@@ -67,23 +67,6 @@ static void a_busy_disk_and_a_paused_agent_are_no_hang(void **state)
     assert_int_equal(w.disk.problem, PROBLEM_GENERAL);
 }
 
-static void a_disk_at_rest_is_only_read(void **state)
-{
-    (void)state;
-    look(DISK_READ_LOOKS - 1, DISK_TEST_WRITE, PROBLEM_DISK_READ_ONLY);
-    assert_int_equal(w.disk.problem, PROBLEM_GENERAL);
-    look(1, DISK_TEST_WRITE, PROBLEM_DISK_READ_ONLY);
-    assert_int_equal(w.disk.problem, PROBLEM_DISK_READ_ONLY);
-}
-
-static void a_failed_request_is_followed_by_a_probe(void **state)
-{
-    (void)state;
-    w.activity.writes++;
-    look(1, DISK_TEST_OPEN, PROBLEM_DISK_READ_ONLY);
-    assert_int_equal(w.disk.problem, PROBLEM_DISK_READ_ONLY);
-}
-
 static void a_disk_without_counters_gets_longer(void **state)
 {
     (void)state;
@@ -119,8 +102,6 @@ int main(void)
         cmocka_unit_test_setup(suspicion_stays_within_the_budget, set_up),
         cmocka_unit_test_setup(a_disk_that_only_reads_hangs, set_up),
         cmocka_unit_test_setup(a_busy_disk_and_a_paused_agent_are_no_hang, set_up),
-        cmocka_unit_test_setup(a_disk_at_rest_is_only_read, set_up),
-        cmocka_unit_test_setup(a_failed_request_is_followed_by_a_probe, set_up),
         cmocka_unit_test_setup(a_disk_without_counters_gets_longer, set_up),
         cmocka_unit_test_setup(each_relapse_costs_more_until_it_is_forgotten, set_up),
     };
