@@ -75,6 +75,7 @@ struct addresses {
     struct leases_out leases_out;
     struct singleton_news *singletons; /* queued until work/ reads them */
     size_t singleton_next, singleton_count, singleton_capacity;
+    mono_t restored_until; /* the last end of the leases that an earlier agent has held */
 
     struct voters voters; /* state for choosing the next voter set, if this node does */
     struct voter_set adopted;

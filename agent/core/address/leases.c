@@ -356,6 +356,9 @@ void addresses_export(const struct addresses *addresses, mono_t now, struct node
  * state is loaded, so that a lease does not lapse while the documents are being read. */
 static void restore_leases(struct addresses *addresses, const struct node_saved *saved)
 {
+    struct lease_view views[LEASES_MAX];
+    unsigned count;
+
     for (uint32_t i = 0; i < saved->address_count && i < NODE_SAVED_ADDRESSES_MAX; i++) {
         struct held_vip *vip = vip_append(addresses, &saved->addresses[i].address);
         if (vip == NULL)
@@ -365,6 +368,10 @@ static void restore_leases(struct addresses *addresses, const struct node_saved 
             vip->singleton = saved->addresses[i].lease;
     }
     leases_import(addresses->leases, addresses->core->now, &saved->leases, &addresses->leases_out);
+    count = leases_list(addresses->leases, addresses->core->now, views, LEASES_MAX);
+    for (unsigned i = 0; i < count; i++)
+        if (views[i].state == LEASE_HELD)
+            addresses->restored_until = mono_max(addresses->restored_until, views[i].end);
     run_output(addresses);
 }
 

@@ -112,7 +112,8 @@ void singletons_settle(struct work *work)
     unsigned count = list_leases(work, views);
 
     for (unsigned i = 0; i < count; i++) {
-        bool alive = false;
+        /* A shim of the earlier agent may be starting, and is found only once it runs. */
+        bool alive = mono_before(work->core->now, work->addresses->restored_until);
         if (views[i].state != LEASE_CLOSING)
             continue;
         for (size_t k = 0; k < work->instance_count; k++)
