@@ -177,7 +177,7 @@ def proxy_answers() -> bool:
 
 
 def create_cluster() -> None:
-    """With the lab's long leases: a busy machine can pause an agent for longer than a default one."""
+    """With the lab's long leases: a busy machine can pause an agent beyond a default one."""
     CONFIG.write_text(CONFIG.read_text() + "lease_min: 4s\n")
     run("systemctl", "restart", "agentd")
     ctl("init")
