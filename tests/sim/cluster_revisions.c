@@ -29,6 +29,28 @@ static void add_differences(struct cluster *c, const struct desired *head, int f
                 changes_add_path(apps, head, trees[t]->files[i].path);
 }
 
+static bool is_common(const struct cluster *c, const int parents[2], int commit)
+{
+    return git_descends(c, parents[0], commit) && git_descends(c, parents[1], commit);
+}
+
+/* A commit's number is above those of its parents, so the highest common one is a base. */
+static bool has_several_bases(const struct cluster *c, int merge)
+{
+    const int *parents = c->commits[merge].parents;
+    int base = -1;
+
+    for (int i = merge - 1; i >= 0; i--) {
+        if (!is_common(c, parents, i))
+            continue;
+        if (base < 0)
+            base = i;
+        else if (!git_descends(c, base, i))
+            return true;
+    }
+    return false;
+}
+
 static void add_merge(struct cluster *c, const struct desired *head, int merge,
                       struct app_names *apps)
 {
@@ -36,7 +58,8 @@ static void add_merge(struct cluster *c, const struct desired *head, int merge,
     struct merge_side sides[2] = {0};
 
     for (size_t s = 0; s < 2; s++) {
-        add_differences(c, head, parents[s], merge, &sides[s].different);
+        add_differences(c, head, parents[s], merge,
+                        has_several_bases(c, merge) ? apps : &sides[s].different);
         for (int i = 0; i < merge; i++)
             if (c->commits[i].parents[1] < 0 && git_descends(c, parents[s], i) &&
                 !git_descends(c, parents[1 - s], i))

@@ -57,6 +57,16 @@ static void commits_name_their_apps(void **state)
            SAVE "git checkout -q side; save apps/d/x; git checkout -q main; git merge -q --no-edit "
                 "-s ours side",
            "d;d;");
+    /* Two merges of the same commits have chosen differently, and a third takes the second. */
+    expect(bench, SAVE "git branch y; save apps/a/x; git branch x", "a;");
+    expect(bench,
+           SAVE "git checkout -q y; save apps/a/y; git checkout -q main; git merge -q --no-edit "
+                "-s ours y",
+           "a;a;");
+    expect(bench,
+           "git checkout -q y; git merge -q --no-edit -s ours x; git merge -q --no-edit -s ours "
+           "main; git checkout -q main; git merge -q y",
+           "a;a;");
 }
 
 int main(void)
