@@ -145,7 +145,7 @@ static void note_root(struct flock *flock, node_id from, uint64_t root)
 
     if (peer == NULL || root != records_root(flock->records))
         return;
-    if (!mono_is_zero(peer->reset_at) || flock_may_lack_records(flock, peer))
+    if (!mono_is_zero(peer->reset_at))
         flock->members_changed = true;
     peer->reset_at = MONO_ZERO;
     peer->matched_at = flock->core->now;
