@@ -65,12 +65,12 @@ static struct measured measure(const char *path, int64_t end_ms)
 static struct measured measure_aside(const struct inventory *inventory, const char *path)
 {
     struct measured measured = {0};
-    char key[PATH_MAX + 48];
+    char key[PATH_MAX + 64];
     struct stat top = {0};
 
     (void)os_lstat(path, &top);
-    snprintf(key, sizeof key, "%s %llu %lld", os_data_relative(inventory->state_dir, path),
-             (unsigned long long)top.st_ino, (long long)top.st_ctime);
+    snprintf(key, sizeof key, "%s %llu %lld.%ld", os_data_relative(inventory->state_dir, path),
+             (unsigned long long)top.st_ino, (long long)top.st_ctime, (long)top.st_ctim.tv_nsec);
     if (json_unpack(json_object_get(*inventory->order->asides, key), "[II]", &measured.bytes,
                     &measured.written) != 0)
         measured = measure(path, inventory->end_ms);

@@ -60,7 +60,7 @@ class Commands(data_lab.DataTest):
 
     def test_3_restore_and_undo(self):
         aside = next(self.pi2.state.glob("data/aside/notes.0/*/note")).parent
-        for path in (aside, *aside.rglob("*")):
+        for path in (*aside.rglob("*"), aside):
             os.utime(path, (time.time() - 5 * 86400,) * 2)
         self.assertRegex(self.must("data", "list", "notes").stdout,
                          r"aside-\d+ +pi2 .* set aside; last changed 5d ago")
