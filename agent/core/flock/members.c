@@ -6,8 +6,8 @@
 #include "agent/core/flock/flock.h"
 
 #define PAUSE_MS 3000     /* a timer that is this late means that the process stood still */
-#define CATCH_UP_MS 30000 /* for all records of a member that has returned */
 #define STALE_MS 10000    /* after that, until the probes have found the members that are gone */
+#define CATCH_UP_MS 30000 /* for all records of a member that has returned */
 /* A dead member is probed every 3 to 15 s, by a datagram and over TCP at once. Two probes in a row
  * may be lost. */
 #define REPEAT_MIN_MS 2000
