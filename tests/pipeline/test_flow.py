@@ -122,6 +122,20 @@ def a_stop_leaves_what_is_not_done(case):
     case.wait_count("payment_processor_queue", 3)
 
 
+def a_stop_under_load_repeats_no_payment(case):
+    count = 6000
+    case.start("payment-service").stop()  # which has declared the queues
+    case.see("payments")
+    for number in range(count):
+        case.publish(order(f"L-{number}"))
+    case.wait_count("payment_processor_queue", count)
+    while case.count("payment_processor_queue"):
+        service = case.start("payment-service", PREFETCH=20)
+        eventually(lambda: service.metric("messages_acked_total"), "a payment")
+        assert service.stop() == 0
+    assert case.count("seen") == count, case.count("seen")
+
+
 def the_outbox_outlives_the_generator(case):
     outbox = os.path.join(case.folder, "outbox")
     ways = {"OUTBOX": outbox, "SEED": 5, "INTERVAL_MIN": 0.05, "INTERVAL_MAX": 0.1}
@@ -201,6 +215,7 @@ run(
     who_is_killed_at_work_leaves_the_order_to_another,
     delays_are_kept_and_run_side_by_side,
     a_stop_leaves_what_is_not_done,
+    a_stop_under_load_repeats_no_payment,
     the_outbox_outlives_the_generator,
     orders_that_flow_are_proved,
     sigint_ends_it_too,

@@ -54,16 +54,21 @@ int link_closed_by(struct err *err, const amqp_method_t *method, const char *doi
                    method->id);
 }
 
+static int check_reply(const amqp_rpc_reply_t *reply, struct err *err, const char *doing)
+{
+    if (reply->reply_type == AMQP_RESPONSE_NORMAL)
+        return ERR_NONE;
+    if (reply->reply_type == AMQP_RESPONSE_SERVER_EXCEPTION)
+        return link_closed_by(err, &reply->reply, doing);
+    return link_failed(err, reply->library_error, doing);
+}
+
 /* The last call's answer. */
 static int answered(struct link *link, struct err *err, const char *doing)
 {
     amqp_rpc_reply_t reply = amqp_get_rpc_reply(link->connection);
 
-    if (reply.reply_type == AMQP_RESPONSE_NORMAL)
-        return ERR_NONE;
-    if (reply.reply_type == AMQP_RESPONSE_SERVER_EXCEPTION)
-        return link_closed_by(err, &reply.reply, doing);
-    return link_failed(err, reply.library_error, doing);
+    return check_reply(&reply, err, doing);
 }
 
 static void watch_silence(int fd)
@@ -184,11 +189,21 @@ int link_open(struct link **out, const struct broker *broker, const char *name, 
     return ERR_NONE;
 }
 
+int link_finish(struct link *link, struct err *err)
+{
+    amqp_rpc_reply_t reply;
+
+    if (link_flush(link, err) != ERR_NONE)
+        return err->code;
+    reply = amqp_channel_close(link->connection, LINK_CHANNEL, AMQP_REPLY_SUCCESS);
+    return check_reply(&reply, err, "close the channel");
+}
+
 void link_close(struct link *link)
 {
     if (link == NULL)
         return;
-    /* The socket's end is as good as a farewell: the broker requeues what is not acknowledged. */
+    /* When the socket closes, the broker requeues what is not acknowledged. */
     amqp_destroy_connection(link->connection);
     free(link->body);
     free(link);

@@ -35,6 +35,10 @@ struct link_event {
  * most broker->timeout_s at each step. Errors: ERR_UNREACHABLE; ERR_AUTH refused; ERR_NOMEM. */
 int link_open(struct link **out, const struct broker *broker, const char *name, struct err *err);
 
+/* Sends what has gathered, and waits until the broker has acted on it. RabbitMQ drops the
+ * acknowledgements that it has not read when a socket closes. Only link_close may follow. */
+int link_finish(struct link *link, struct err *err);
+
 /* Closes without waiting for an answer. NULL is allowed. */
 void link_close(struct link *link);
 

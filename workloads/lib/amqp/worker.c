@@ -335,8 +335,9 @@ static void drain(struct worker *worker, struct link *link)
         if (take_in(worker, link, true, &err) != ERR_NONE)
             return;
     }
-    if (acknowledge(worker, link, 1, &err) == ERR_NONE)
-        (void)link_flush(link, &err);
+    /* A broker that takes no messages reads nothing, so it would not answer. */
+    if (acknowledge(worker, link, 1, &err) == ERR_NONE && !worker->blocked)
+        (void)link_finish(link, &err);
 }
 
 static int prepare(void *context, struct link *link, struct err *err)
