@@ -58,6 +58,14 @@ static void ask(struct work *work, const struct process *process, uint16_t port)
         (struct effect_port){process->name, process->instance->workload, port};
 }
 
+/* A return to the port that was under way is called off. */
+static void note_taken(struct work *work, struct process *process)
+{
+    if (ports_return(process))
+        concern_mark(work, process->instance->workload);
+    process->port_free = 0;
+}
+
 /* Checks a missing port periodically, unless the app is suspended. */
 void ports_check(struct work *work, struct process *process)
 {
@@ -70,7 +78,7 @@ void ports_check(struct work *work, struct process *process)
     process->port_at = mono_add(work->core->now, CHECK_MS);
     if (w == NULL || process != process->instance->process ||
         commits_suspended(work->commits, w->app) != NULL || is_reserved(work, process, port)) {
-        process->port_free = 0;
+        note_taken(work, process);
         return;
     }
     /* The process that replaces this one may have the port already. */
@@ -148,7 +156,7 @@ void work_port(struct work *work, const struct node_event_port *event)
         return;
     }
     if (!event->free || find_missing_port(process) != event->port) {
-        process->port_free = 0;
+        note_taken(work, process);
         return;
     }
     if (process->port_free >= FREE_CHECKS)
