@@ -39,6 +39,7 @@ struct cluster_chances {
     double fetch_fails; /* of a transfer of commits */
     double store_fails; /* of a write of a voter set */
     int build_ms;       /* how long a build takes; 0: a random time */
+    int slow_start_ms;  /* how much longer a shim takes to start its program */
 };
 
 /* The workloads that write files: db, and notes, which has no data setting. */

@@ -246,7 +246,7 @@ void machine_start(struct machine *m, const struct effect_start *start)
     world_trace(c, "pi%zu     %s starts %s", m->index + 1, p->name, p->endpoint);
     c->starts += !p->cron;
     delay_ms = world_range(c, 5, 80) + (shop_is_named(p->name) ? shop_prepare(m, p, start) : 0);
-    world_task(m, TASK_FORK, delay_ms, 0)->serial = p->serial;
+    world_task(m, TASK_FORK, delay_ms + c->chances.slow_start_ms, 0)->serial = p->serial;
 }
 
 static void end_later(struct machine *m, const struct program *p, int64_t delay_ms,

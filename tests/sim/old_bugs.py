@@ -120,6 +120,18 @@ BUGS = {
         "client = find_untried_client(commits, group);",
         "client = NULL;",
     ),
+    "return-to-a-taken-port-goes-on": Bug(
+        "sim.house-port-taken",
+        "agent/core/work/ports.c",
+        "if (ports_return(process))",
+        "if (false)",
+    ),
+    "lease-is-released-while-a-shim-starts": Bug(
+        "sim.singleton-restarts",
+        "agent/core/work/singletons.c",
+        "mono_before(work->core->now, work->addresses->restored_until)",
+        "false",
+    ),
     "pause-is-forgotten-with-a-lease": Bug(
         "unit.lease_pauses",
         "proto/lease/pauses.c",

@@ -151,6 +151,7 @@ void play_hold_down_data(struct scenario_run *run);
 void play_takeover(struct scenario_run *run);
 void play_hold_down_faults(struct scenario_run *run);
 void play_singleton_rules(struct scenario_run *run);
+void play_singleton_restarts(struct scenario_run *run);
 void play_singleton_faults(struct scenario_run *run);
 
 /* scenarios_house.c */

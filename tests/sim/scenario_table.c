@@ -78,6 +78,8 @@ const struct scenario scenarios[] = {
      false, play_singleton_faults},
     {"singleton-rules", "a singleton survives the loss of either node, or says why it waits", 2, 0,
      false, play_singleton_rules},
+    {"singleton-restarts", "an agent is restarted while its singleton is starting", 2, 0, false,
+     play_singleton_restarts},
     {"idle", "two nodes that have nothing to do, measured", 2, 0, false, play_idle},
     {"restart-storm", "agents are killed and started, workloads notice nothing", 2, 0.05, false,
      play_restart_storm},

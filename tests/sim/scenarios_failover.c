@@ -278,6 +278,35 @@ void play_singleton_rules(struct scenario_run *run)
     (void)expect_wait(c, "cannot act as tie-breaker");
 }
 
+/* The agent is restarted between the start of the singleton's shim and that of its program, and
+ * its node is drained, so that the new agent gives the lease up. */
+void play_singleton_restarts(struct scenario_run *run)
+{
+    struct cluster *c = run->cluster;
+    struct cluster_spec spec = {.revision = 1, .ledger = true};
+
+    if (!begin(c, &spec))
+        return;
+    for (int round = 0; round < 10; round++) {
+        size_t home = (size_t)cluster_runs_on(c, LEDGER);
+        uint64_t starts = cluster_starts(c);
+        int64_t end = cluster_now(c) + GOAL_MS;
+
+        cluster_set_chances(c, &(struct cluster_chances){.slow_start_ms = 100 * round});
+        cluster_crash_process(c, home);
+        while (cluster_starts(c) == starts && cluster_now(c) < end && cluster_run(c, 1))
+            continue;
+        cluster_set_chances(c, &(struct cluster_chances){0});
+        cluster_kill(c, home, 0);
+        cluster_run(c, 1);
+        cluster_drain(c, home, true);
+        await_move(c, LEDGER, home, 30000);
+        cluster_drain(c, home, false);
+        if (!cluster_run(c, 30000) || !cluster_settle(c, SETTLE_MS))
+            return;
+    }
+}
+
 /* Commits switch the setting and change the pool's other addresses, on either side of a cut. */
 void play_singleton_faults(struct scenario_run *run)
 {
