@@ -14,6 +14,7 @@
 
 #include "agent/supervisor/overlay/os_locks.h"
 #include "agent/supervisor/overlay/os_overlay.h"
+#include "agent/supervisor/overlay/os_stack.h"
 #include "agent/supervisor/shim/life.h"
 #include "agent/supervisor/shim/message.h"
 #include "agent/sys/os_file.h"
@@ -42,7 +43,7 @@ int life_mount_folders(const struct shim_spec *spec, struct err *err)
 {
     if (spec->on_disk[0] == NULL)
         return ERR_NONE;
-    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
+    if (!os_stack_unshare())
         return err_errno(err, ERR_IO, errno, "create a mount namespace for its data folder");
     for (size_t i = 0; spec->on_disk[i] != NULL; i++) {
         if (make_on_disk(spec->on_disk[i], err) != ERR_NONE)

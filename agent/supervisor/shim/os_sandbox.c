@@ -5,7 +5,6 @@
 #include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
-#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -14,6 +13,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/supervisor/overlay/os_stack.h"
 #include "agent/supervisor/shim/host_folders.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -234,7 +234,7 @@ int sandbox_mount(const struct shim_sandbox *s, bool is_workload)
 
     if (!needed && !noexec && !unlocks)
         return 0;
-    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
+    if (!os_stack_unshare())
         return needed ? -1 : 0;
     if (unlocks)
         unlock_system();
