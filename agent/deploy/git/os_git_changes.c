@@ -116,30 +116,16 @@ static int read_log(const struct git_repo *repo, const char *since, const char *
     return read_output(repo, call, reader, err);
 }
 
-static int has_several_bases(const struct git_repo *repo, const char *one, const char *other,
-                             bool *has_several, struct err *err)
-{
-    const struct git_call call = {
-        .args = {"merge-base", "--all", one, other}, .commits = {one, other}, .may_deny = true};
-    struct child_result bases;
-    int rc = git_read(repo, &call, &bases, err, WHAT);
-
-    if (rc != ERR_NONE)
-        return rc;
-    *has_several = bases.output_size > COMMIT_TEXT; /* one id, and its line's end */
-    child_result_free(&bases);
-    return ERR_NONE;
-}
-
 /* With several bases, the sides have merged the same commits, and may have chosen differently. No
  * log shows that choice, so every difference counts. */
 static int read_merge(const struct git_repo *repo, struct reader *reader, size_t at,
                       struct change *change, struct err *err)
 {
     struct merge_side sides[2] = {0};
-    bool counts_all = false;
+    char base[COMMIT_TEXT];
+    size_t bases = 0;
     int rc =
-        has_several_bases(repo, reader->parents[at][0], reader->parents[at][1], &counts_all, err);
+        git_count_bases(repo, reader->parents[at][0], reader->parents[at][1], &bases, base, err);
 
     for (size_t i = 0; i < 2 && rc == ERR_NONE; i++) {
         const char *parent = reader->parents[at][i];
@@ -148,7 +134,7 @@ static int read_merge(const struct git_repo *repo, struct reader *reader, size_t
 
         reader->apps = &sides[i].changed;
         rc = read_log(repo, reader->parents[at][1 - i], parent, reader, err);
-        reader->apps = counts_all ? &change->apps : &sides[i].different;
+        reader->apps = bases > 1 ? &change->apps : &sides[i].different;
         if (rc == ERR_NONE)
             rc = read_output(repo, diff, reader, err);
     }

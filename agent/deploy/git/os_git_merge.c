@@ -353,30 +353,32 @@ static int merge_top_entry(struct merging *m, const struct difference *entry, st
 
 /* ---- the commit ---- */
 
-static int read_base(struct merging *m, struct err *err)
+int git_count_bases(const struct git_repo *repo, const char *one, const char *other, size_t *count,
+                    char base[COMMIT_TEXT], struct err *err)
 {
-    const struct git_call call = {.args = {"merge-base", "--all", m->heads[0], m->heads[1]},
-                                  .commits = {m->heads[0], m->heads[1]},
-                                  .may_deny = true};
+    const struct git_call call = {
+        .args = {"merge-base", "--all", one, other}, .commits = {one, other}, .may_deny = true};
     struct child_result bases;
-    int rc = git_read(m->repo, &call, &bases, err, "find the merge base");
+    int rc = git_read(repo, &call, &bases, err, "find the merge base");
 
     if (rc != ERR_NONE)
         return rc;
-    if (bases.output_size == 0)
-        rc = err_set(err, ERR_CONFLICT, "they have no commit in common");
-    else if (bases.output_size == COMMIT_TEXT) /* one id, and its line's end */
-        snprintf(m->base, sizeof m->base, "%.40s", bases.output);
+    *count = bases.output_size / COMMIT_TEXT; /* an id, and its line's end */
+    if (*count == 1)
+        snprintf(base, COMMIT_TEXT, "%.40s", bases.output);
     child_result_free(&bases);
-    return rc;
+    return ERR_NONE;
 }
 
 static int read_heads(struct merging *m, struct err *err)
 {
-    int rc = read_base(m, err);
+    size_t bases = 0;
+    int rc = git_count_bases(m->repo, m->heads[0], m->heads[1], &bases, m->base, err);
 
     if (rc != ERR_NONE)
         return rc;
+    if (bases == 0)
+        return err_set(err, ERR_CONFLICT, "they have no commit in common");
     for (unsigned side = 0; side < MERGE_SIDES; side++) {
         struct git_commit info;
 

@@ -25,6 +25,10 @@ struct git_failed_versions {
 int git_merge(const struct git_repo *repo, const char *ours, const char *theirs,
               struct git_failed_versions failed, char merged[COMMIT_TEXT], struct err *err);
 
+/* Counts the merge bases of two commits, and sets @base if there is only one. */
+int git_count_bases(const struct git_repo *repo, const char *one, const char *other, size_t *count,
+                    char base[COMMIT_TEXT], struct err *err);
+
 /* Sets .commit and .time of @version to the commit that gave @path its content in @head. */
 int git_find_version(const struct git_repo *repo, const char *head, const char *path,
                      struct merge_version *version, struct err *err);
