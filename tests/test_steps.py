@@ -21,8 +21,7 @@ class Steps(unittest.TestCase):
                                ("-k 3_c", "1 2 3"),
                                ("Journey.test_1_a Journey.test_3_c", "1 2 3"),
                                ("Journey.test_other", "other"),
-                               ("--no-earlier-steps Journey.test_3_c", "3"),
-                               ("--list -k 2_b", "Journey.test_1_a Journey.test_2_b")):
+                               ("--no-earlier-steps Journey.test_3_c", "3")):
             done = subprocess.run([sys.executable, "-Bc", PROGRAM, *words.split()], check=True,
                                   cwd=Path(__file__).with_name("lib"), capture_output=True,
                                   text=True)

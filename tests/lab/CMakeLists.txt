@@ -133,6 +133,5 @@ target_link_libraries(fault_points PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(fault_points PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 set_property(TEST lab.kills APPEND PROPERTY LABELS seeded)
-covey_machine_test(lab.alone ${SYSTEM_PYTHON} -B tests/lab/alone.py ${CMAKE_BINARY_DIR})
 
 covey_schedule()

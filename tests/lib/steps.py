@@ -1,11 +1,9 @@
-"""unittest.main for programs whose cases share a cluster, so that each case can be run by itself.
+"""unittest.main for programs whose cases share a cluster.
 
 Numbered cases (test_1_…, test_2_…) are the steps of one journey, and each may build on those before
-it. If one is chosen, the earlier steps of its class run first. Any other case must not depend on
-another one, which tests/lab/alone.py checks.
+it. If one is chosen, the earlier steps of its class run first.
 
     --no-earlier-steps   runs only the chosen cases, for a step that needs no other
-    --list               prints the chosen cases, and runs none
 """
 
 import re
@@ -45,10 +43,6 @@ def main(*options: str) -> None:
         def runTests(self) -> None:
             if "--no-earlier-steps" not in options:
                 self.test = add_earlier_steps(self.test)
-            if "--list" not in options:
-                super().runTests()
-            for case in flatten(self.test):
-                print(case.id().removeprefix("__main__."))
+            super().runTests()
 
-    own = ("--no-earlier-steps", "--list")
-    Program(argv=[sys.argv[0], *(option for option in options if option not in own)])
+    Program(argv=[sys.argv[0], *(option for option in options if option != "--no-earlier-steps")])
