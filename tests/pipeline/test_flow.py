@@ -130,7 +130,7 @@ def a_stop_under_load_repeats_no_payment(case):
         case.publish(order(f"L-{number}"))
     case.wait_count("payment_processor_queue", count)
     while case.count("payment_processor_queue"):
-        service = case.start("payment-service", PREFETCH=20)
+        service = case.start("payment-service", PREFETCH=200)
         eventually(lambda: service.metric("messages_acked_total"), "a payment")
         assert service.stop() == 0
     assert case.count("seen") == count, case.count("seen")
