@@ -8,6 +8,7 @@ from flock import eventually
 from revisions_lab import BROKEN, GATED, RevisionTest, app
 
 FAILS_ON_DEMAND = "until test -e $HOME/fail; do sleep 0.1; done; exit 7"
+CHANGES_COMMITS_MAX = 256  # of agent/core/revision/changes.h
 
 
 def with_data(name, version, script="exec sleep 1d", **spec):
@@ -104,6 +105,14 @@ class Records(RevisionTest):
         self.pi2.start()
         self.assertIn("covey: ready: ", rollback.result().stderr)
         self.pull()
+
+    def test_3_a_release_stays_ready_that_came_among_hundreds_of_commits(self):
+        self.flock.write({"cluster.yaml": flock.CLUSTER, **app("diary", 1)})
+        for _ in range(CHANGES_COMMITS_MAX):
+            self.flock.git("commit", "-q", "--allow-empty", "-m", "nothing")
+        self.deploy({})
+        self.deploy(app("diary", 2))
+        self.assertEqual(self.results("diary"), ["ready*", "ready"])
 
     def test_4_a_pi_that_was_off_gets_the_records_and_keeps_them(self):
         def records(pi):

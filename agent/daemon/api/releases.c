@@ -91,6 +91,11 @@ static json_t *list_releases(const struct git_repo *repo, const struct git_relea
     return status_json_list("ReleaseList", items);
 }
 
+static void add_ready(json_t *earlier, const char *commit)
+{
+    json_array_insert_new(earlier, 0, json_pack("{s:s, s:s}", "commit", commit, "result", "ready"));
+}
+
 static void read_earlier_results(void *value, struct store *store)
 {
     struct list_task *task = value;
@@ -104,9 +109,7 @@ static void read_earlier_results(void *value, struct store *store)
     task->err.code = ERR_NONE; /* the app may have had no good revision */
     task->earlier = deployments_list(steps, count, "", count);
     for (size_t i = 0; i < good.count; i++)
-        json_array_insert_new(
-            task->earlier, 0,
-            json_pack("{s:s, s:s}", "commit", good.commits[i], "result", "ready"));
+        add_ready(task->earlier, good.commits[i]);
     free(steps);
 }
 
@@ -119,6 +122,25 @@ static void mark_undone(const struct git_repo *repo, const char *app, json_t *re
                             release_json_string(record, "replacedBy"), &is_undone, NULL);
     if (is_undone)
         json_object_set_new(record, "state", json_string("undone"));
+}
+
+/* If too many commits have arrived at once, a record has the last of them, which need not be a
+ * release. What was ready is the release that this commit has. */
+static void add_ready_releases(const struct git_repo *repo, struct list_task *task)
+{
+    for (size_t i = 0; i < json_array_size(task->records); i++) {
+        const json_t *record = json_array_get(task->records, i);
+        const char *commit = release_json_string(record, "commit");
+        const struct git_release *release = NULL;
+
+        if (strcmp(release_json_string(record, "state"), "ready") != 0)
+            continue;
+        (void)git_find_release(repo, task->releases, commit, &release, NULL);
+        if (release == NULL) /* the other records are older still */
+            return;
+        if (strcmp(release->commit, commit) != 0)
+            add_ready(task->earlier, release->commit);
+    }
 }
 
 static void read_commits(void *value, struct store *store)
@@ -134,6 +156,7 @@ static void read_commits(void *value, struct store *store)
     task->document = list_releases(repo, task->releases, running, &task->err);
     for (size_t i = 0; i < json_array_size(task->records); i++)
         mark_undone(repo, task->app, json_array_get(task->records, i));
+    add_ready_releases(repo, task);
     release_results_add(json_object_get(task->document, "items"), task->records, task->earlier);
 }
 
