@@ -142,11 +142,10 @@ def judge(report: Report, stage: Stage, times: dict[str, Time], earlier: dict[st
         report.add(f"  among the slowest of all: {name}", times[name].wall, "ms")
 
 
-def print_times(stages: dict[str, dict[str, Time]]) -> None:
-    print(f"\n{'wall time and CPU time, ms':36}" + "".join(f"{name:>20}" for name in stages))
-    for name in list(stages.values())[-1]:
-        print(f"{name:36}" + "".join(f"{times[name].wall:13.0f}{times[name].cpu:7.0f}"
-                                     for times in stages.values()))
+def print_times(stage: str, times: dict[str, Time]) -> None:
+    print(f"\n{stage:36}{'wall, ms':>12}{'CPU, ms':>12}")
+    for name, took in times.items():
+        print(f"{name:36}{took.wall:12.0f}{took.cpu:12.0f}", flush=True)
 
 
 def measure(cluster: Cluster, report: Report, options: argparse.Namespace) -> None:
@@ -166,7 +165,7 @@ def measure(cluster: Cluster, report: Report, options: argparse.Namespace) -> No
             times |= time_groups(cluster, options.only)
         judge(report, stage, times, earlier)
         stages[stage.name] = earlier = times
-    print_times(stages)
+        print_times(stage.name, times)
     report.head["times"] = {stage: {name: took._asdict() for name, took in times.items()}
                             for stage, times in stages.items()}
 
