@@ -216,6 +216,16 @@ static void describe_unset(const struct data *data, const struct status *status,
     }
 }
 
+/* A stop does not choose between two folders. The second one of a pair is its standby's. */
+static void describe_stopped(const struct data *data, const struct desired_workload *w,
+                             struct status_data *out)
+{
+    const struct peer *unused = find_unused(data, out->claim);
+
+    if (unused != NULL && w->pair == NULL)
+        describe_unused(data, unused, out);
+}
+
 /* Removing a workload does not choose between its folders, and a rename takes only one of them. */
 static void describe_orphan(const struct data *data, struct status_data *out)
 {
@@ -367,8 +377,8 @@ int status_fill_data(const struct work *work, struct status *status)
             update_app(status, w, out);
         } else if (replica < w->replicas && w->data == DESIRED_DATA_UNSET) {
             describe_unset(data, status, w, out);
-        } else if (claim->state == DATA_KEPT && find_unused(data, claim) != NULL) {
-            describe_unused(data, find_unused(data, claim), out); /* a stop is no choice */
+        } else if (claim->state == DATA_KEPT) {
+            describe_stopped(data, w, out);
         }
         problem_write(&out->details, out->text, sizeof out->text);
     }
