@@ -32,14 +32,18 @@
 #define NOT_FOUND 127 /* as in a shell */
 #define START_POLL_MS 20
 
-/* A start can take minutes, if it fills a volume. */
+/* A start can take minutes, if it fills a volume. crun creates the file before it writes to it. */
 static void await_start(pid_t runner)
 {
     char path[PATH_MAX];
+    struct stat info;
 
     snprintf(path, sizeof path, "/proc/%d/root%s", (int)runner, CONTAINER_PID_FILE);
-    while (access(path, F_OK) != 0 && kill(runner, 0) == 0)
+    while (kill(runner, 0) == 0) {
+        if (os_stat(path, &info) == 0 && info.st_size > 0)
+            return;
         os_clock_sleep(START_POLL_MS);
+    }
 }
 
 /* All are opened first, because /proc changes with the mount namespace. @names ends with NULL. */
