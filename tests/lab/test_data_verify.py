@@ -113,7 +113,7 @@ class Verify(CopyTest, DataTest):
         self.assertEqual((home / "rows").stat().st_uid, home.stat().st_uid)
         self.deploy("notes", schedule="@yearly", keep=2)
         self.must("data", "backup", "notes")
-        self.assertEqual(len(self.copies("notes")), 2)
+        self.assertEqual(len(self.copies("notes")), 3)  # with the one that undoes the restore
 
     def test_4_dumps_are_made_on_demand_restored_and_made_again(self):
         rows = self.pi1.state / "instances/db.0/rows"
