@@ -36,6 +36,14 @@ class Records(RevisionTest):
     def pull(self):
         self.flock.git("pull", "-q", self.pi2.repository, "main")
 
+    def test_0_a_release_stays_ready_that_came_among_hundreds_of_commits(self):
+        self.flock.write({"cluster.yaml": flock.CLUSTER, **app("diary", 1)})
+        for _ in range(CHANGES_COMMITS_MAX):
+            self.flock.git("commit", "-q", "--allow-empty", "-m", "nothing")
+        self.deploy({})
+        self.deploy(app("diary", 2))
+        self.assertEqual(self.results("diary"), ["ready*", "ready"])
+
     def test_1_a_failed_push_names_only_its_own_data(self):
         self.deploy({"cluster.yaml": flock.CLUSTER, **with_data("blog", 1), **with_data("shop", 1)})
         blog = self.begin_push("blog", with_data("blog", 2, FAILS_ON_DEMAND, probe="false"))
@@ -105,14 +113,6 @@ class Records(RevisionTest):
         self.pi2.start()
         self.assertIn("covey: ready: ", rollback.result().stderr)
         self.pull()
-
-    def test_3_a_release_stays_ready_that_came_among_hundreds_of_commits(self):
-        self.flock.write({"cluster.yaml": flock.CLUSTER, **app("diary", 1)})
-        for _ in range(CHANGES_COMMITS_MAX):
-            self.flock.git("commit", "-q", "--allow-empty", "-m", "nothing")
-        self.deploy({})
-        self.deploy(app("diary", 2))
-        self.assertEqual(self.results("diary"), ["ready*", "ready"])
 
     def test_4_a_pi_that_was_off_gets_the_records_and_keeps_them(self):
         def records(pi):
