@@ -1,5 +1,6 @@
 /* Whether a member's machine is on, and at which address. A machine is known by the MAC address
- * that its agent has published, because DHCP may change or withdraw its IP address at any time. */
+ * that its agent has published, because DHCP may change or withdraw its IP address at any time.
+ * Until the record of a new IP address has arrived, the MAC address from ARP stands in. */
 #include "agent/network/vip/uv_vip_inside.h"
 
 static const struct ipv4 no_ip;
@@ -11,7 +12,7 @@ static struct vip_member *find_machine(const struct uv_vip *vip, const struct ar
     for (size_t i = 0; i < vip->member_count; i++) {
         struct vip_member *member = &vip->members[i];
 
-        if (member->told && mac_equal(member->mac, frame->sender_mac) &&
+        if (member->known && mac_equal(member->mac, frame->sender_mac) &&
             (found == NULL || ipv4_equal(member->ip, frame->sender_ip)))
             found = member;
     }
