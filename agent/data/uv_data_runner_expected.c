@@ -66,9 +66,13 @@ static json_t *allowed_nodes(const struct self *self, const struct status *statu
     for (int draining = 0; draining < 2; draining++)
         for (size_t i = 0; i < status->node_count; i++) {
             const struct status_node *node = &status->nodes[i];
-            if (status_is_present(node) && node->facts.draining == (draining == 1) &&
-                ((claim != NULL && node_id_equal(claim->node, node->id)) ||
-                 node_may_run(self->node, workload, node->id)))
+            bool has_folder = claim != NULL && node_id_equal(claim->node, node->id);
+            /* A new card says which secrets it cannot open only once it has a commit. */
+            bool has_commit = node->commit.commit[0] != '\0';
+
+            if (!status_is_present(node) || node->facts.draining != (draining == 1))
+                continue;
+            if (has_folder || (has_commit && node_may_run(self->node, workload, node->id)))
                 json_array_append_new(names, json_string(node->name));
         }
     if (claim == NULL || !has_lost_disk(status, claim))
