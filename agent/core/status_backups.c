@@ -39,13 +39,14 @@ static void judge(struct status_app *app, const struct backup_plan *plan, int64_
 }
 
 /* An idle folder with a current copy gets no further backups. An agent that has just started does
- * not know yet whether its folder is idle, and makes one more. */
+ * not know yet whether its folder is idle, and makes one more. Dumps are made in any case. */
 static bool may_be_idle(const struct data *data, const struct data_claim *claim, int64_t now)
 {
     const struct value_folder folder = current_read_folder(data, claim->node, claim->instance);
     uint32_t replica;
+    const struct desired_workload *w = data_workload(data, claim->instance, &replica);
 
-    return data_workload(data, claim->instance, &replica)->backup.current &&
+    return w->backup.folder && w->backup.current &&
            (folder.watched_since == 0 || now - folder.watched_since < BACKUP_GRACE_MIN_S);
 }
 
