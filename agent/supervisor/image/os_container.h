@@ -47,11 +47,12 @@ struct container_visit {
     pid_t runner; /* the process of container_run */
     const char **command;
     const char *user; /* "USER[:GROUP]" in place of the first process's; or NULL */
-    bool is_one_off;  /* it waits for a container that is starting, and has an os_session.h */
+    bool is_one_off;  /* it has an os_session.h */
 };
 
 /* Runs a command inside a container, with the user, variables and limits of its first process. It
- * needs root. Errors: ERR_NOTFOUND, ERR_INVALID (there is no such user), ERR_IO. */
+ * needs root, and waits for a container that is starting. Errors: ERR_NOTFOUND, ERR_INVALID (there
+ * is no such user), ERR_IO. */
 int container_enter(const struct container_visit *visit, int *status, struct err *err);
 
 /* Programs open /dev/stdout after they have changed their user. No other app can see these pipes.

@@ -82,7 +82,7 @@ static int join_container(pid_t runner, json_t **bundle, struct err *err)
     if (*bundle == NULL ||
         os_file_read_into(AT_FDCWD, CONTAINER_PID_FILE, 0, first, sizeof first) <= 0 ||
         !join_namespaces(strtol(first, NULL, 10), inner))
-        return err_set(err, ERR_NOTFOUND, "its image is starting or ending. Try again");
+        return err_set(err, ERR_NOTFOUND, "its image is ending. Try again");
     return ERR_NONE;
 }
 
@@ -274,10 +274,9 @@ int container_enter(const struct container_visit *visit, int *status, struct err
     const char *filter;
     int rc;
 
-    if (visit->is_one_off) {
+    if (visit->is_one_off)
         container_open_streams_to_all();
-        await_start(visit->runner);
-    }
+    await_start(visit->runner);
     rc = join_container(visit->runner, &bundle, err);
     process = json_object_get(bundle, "process");
     filter = distribution_text(json_object_get(bundle, "annotations"), BUNDLE_FILTER);
