@@ -50,12 +50,25 @@ void commits_suspend_seen(struct commits *commits, const struct record_view *rec
         (void)merge_suspension(commits, app, &value);
 }
 
+/* The objects of k3s have one revision for all apps, so a suspension names the commit to keep. */
+static const char *find_kept_commit(const struct commits *commits, const char *app)
+{
+    const struct suspension *earlier = commits_suspended(commits, app);
+    const struct desired *desired = commits->core->desired;
+
+    if (earlier != NULL)
+        return earlier->value.commit;
+    return desired != NULL ? desired->k3s_commit : "";
+}
+
 void commits_suspend(struct commits *commits, const struct node_event_suspend *event)
 {
     struct value_suspend value = {.on = event->on, .until = event->on ? event->until : 0};
 
     value.stamp = suspend_stamp(&commits->suspensions, event->app, commits->core->wall * 1000);
     snprintf(value.by, sizeof value.by, "%s", commits->core->config.head.name);
+    if (event->on)
+        snprintf(value.commit, sizeof value.commit, "%s", find_kept_commit(commits, event->app));
     snprintf(value.reason, sizeof value.reason, "%s", event->on ? event->reason : "");
     if (merge_suspension(commits, event->app, &value) == ERR_FULL)
         outbox_event(
