@@ -61,7 +61,7 @@ packages_of() {
     armhf) echo gcc-arm-linux-gnueabihf libc6-dev-armhf-cross mmdebstrap ;;
     arm64) echo gcc-aarch64-linux-gnu libc6-dev-arm64-cross mmdebstrap ;;
     emulator) echo qemu-user-static ;;
-    kernel) echo qemu-system-x86 busybox-static cpio kmod xz-utils ;;
+    kernel) echo qemu-system-x86 qemu-system-arm mmdebstrap busybox-static cpio kmod xz-utils ;;
     card) echo qemu-system-x86 busybox-static cpio kmod dosfstools mtools e2fsprogs iproute2 openssh-client ;;
     wifi)
         echo qemu-system-x86 busybox-static cpio kmod hostapd wpasupplicant iw iproute2 nftables \
