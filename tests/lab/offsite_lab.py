@@ -36,8 +36,16 @@ def flip_file(path: Path) -> None:
     path.write_bytes(flip(path.read_bytes()))
 
 
+def list_packs(repository: Path) -> set[Path]:
+    return set(repository.glob("data/*/*"))
+
+
+def find_largest(packs: set[Path]) -> Path:
+    return max(packs, key=lambda pack: pack.stat().st_size)
+
+
 def flip_largest_pack(repository: Path) -> None:
-    flip_file(max(repository.glob("data/*/*"), key=lambda pack: pack.stat().st_size))
+    flip_file(find_largest(list_packs(repository)))
 
 
 def prepare_sshd(folder: Path) -> list[str | Path]:

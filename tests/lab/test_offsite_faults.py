@@ -9,7 +9,7 @@ import subprocess
 import flock
 import offsite_lab
 from flock import CLUSTER, eventually, fixture, run
-from offsite_lab import PASSWORD, flip_file
+from offsite_lab import PASSWORD, find_largest, flip_file, list_packs
 
 NEW_PASSWORD = "other plain words now"
 MIB = 1 << 20
@@ -110,12 +110,6 @@ class Faults(offsite_lab.OffsiteTest):
         self.assertLess(before, {one["id"] for one in self.snapshots()})
         self.assertTrue(self.pi1.has_event("repairing the off-site repository"))
 
-    def packs(self):
-        return set(self.repository.glob("data/*/*"))
-
-    def find_largest_pack(self, older):
-        return max(self.packs() - older, key=lambda pack: pack.stat().st_size)
-
     def restore_without_photo(self, snapshot):
         (self.home("cloud") / "letter").unlink()
         said = self.refused("without the damaged files", "restore", "cloud",
@@ -125,14 +119,14 @@ class Faults(offsite_lab.OffsiteTest):
         self.assertCountEqual(os.listdir(self.home("cloud")), ["a", "letter"])
 
     def test_5_what_no_pi_has_is_listed_and_left_to_the_owner(self):
-        older = self.packs()
+        older = list_packs(self.repository)
         photo = self.home("cloud") / "a: [photo]"
         photo.write_bytes(os.urandom(3 * MIB))
         (self.home("cloud") / "a").write_text("intact")
         os.link(photo, self.home("cloud") / "link")
         self.must("offsite", "backup")
         snapshot = self.snapshots()[0]["id"]
-        flip_file(self.find_largest_pack(older))
+        flip_file(find_largest(list_packs(self.repository) - older))
         self.restore_without_photo(snapshot)
         self.assertIn(f"{snapshot} lacks files", self.must("offsite", "backup", "--repair").stderr)
         self.says("ssh covey@pi1.local offsite remove damaged")
@@ -145,11 +139,11 @@ class Faults(offsite_lab.OffsiteTest):
 
     def test_5a_a_missing_or_truncated_pack_is_uploaded_again(self):
         for size, damage in ((4, os.unlink), (5, lambda pack: os.truncate(pack, MIB))):
-            older = self.packs()
+            older = list_packs(self.repository)
             (self.home("cloud") / "film").write_bytes(os.urandom(size * MIB))
             self.must("offsite", "backup")
             snapshot = self.snapshots()[0]["id"]
-            damage(self.find_largest_pack(older))
+            damage(find_largest(list_packs(self.repository) - older))
             get = ("data", "export", "cloud", "--file", "film", snapshot,
                    "--to", f"{self.flock.folder}/{size}")
             self.refused("Damaged in cloud.0: film", *get)

@@ -54,7 +54,7 @@ int link_closed_by(struct err *err, const amqp_method_t *method, const char *doi
                    method->id);
 }
 
-static int check_reply(const amqp_rpc_reply_t *reply, struct err *err, const char *doing)
+int link_check_reply(const amqp_rpc_reply_t *reply, struct err *err, const char *doing)
 {
     if (reply->reply_type == AMQP_RESPONSE_NORMAL)
         return ERR_NONE;
@@ -68,7 +68,7 @@ static int answered(struct link *link, struct err *err, const char *doing)
 {
     amqp_rpc_reply_t reply = amqp_get_rpc_reply(link->connection);
 
-    return check_reply(&reply, err, doing);
+    return link_check_reply(&reply, err, doing);
 }
 
 static void watch_silence(int fd)
@@ -196,7 +196,7 @@ int link_finish(struct link *link, struct err *err)
     if (link_flush(link, err) != ERR_NONE)
         return err->code;
     reply = amqp_channel_close(link->connection, LINK_CHANNEL, AMQP_REPLY_SUCCESS);
-    return check_reply(&reply, err, "close the channel");
+    return link_check_reply(&reply, err, "close the channel");
 }
 
 void link_close(struct link *link)

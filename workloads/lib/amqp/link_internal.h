@@ -43,4 +43,7 @@ int link_failed(struct err *err, int status, const char *doing);
 /* Sets @err to what the broker said when it closed channel or connection. */
 int link_closed_by(struct err *err, const amqp_method_t *method, const char *doing);
 
+/* Sets @err unless @reply is a normal one. */
+int link_check_reply(const amqp_rpc_reply_t *reply, struct err *err, const char *doing);
+
 #endif

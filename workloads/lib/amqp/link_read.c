@@ -210,10 +210,8 @@ int link_get(struct link *link, const char *queue, bool *found, struct delivery 
         return err->code;
     release(link);
     reply = amqp_basic_get(link->connection, LINK_CHANNEL, amqp_cstring_bytes(queue), 0);
-    if (reply.reply_type == AMQP_RESPONSE_SERVER_EXCEPTION)
-        return link_closed_by(err, &reply.reply, "get");
-    if (reply.reply_type != AMQP_RESPONSE_NORMAL)
-        return link_failed(err, reply.library_error, "get");
+    if (link_check_reply(&reply, err, "get") != ERR_NONE)
+        return err->code;
     if (reply.reply.id == AMQP_BASIC_GET_EMPTY_METHOD)
         return ERR_NONE;
     if (reply.reply.id != AMQP_BASIC_GET_OK_METHOD)
