@@ -94,8 +94,9 @@ class Ledger(LinkTest):
 
     def test_2_the_brokers_pi_dies_and_one_command_brings_it_back(self) -> None:
         home, other = self.await_both_ready()
-        self.publish(home)  # the flow of orders alone need not change the broker's files
         self.flock.power_off(home)
+        # A round of the copy may take along any write from before the power cut.
+        (home.state / "instances/rabbitmq.0/unsaved").write_text("the last write")
         eventually(lambda: "restore" in other.headline(), other.headline)
         self.assertIn("will come again", self.shell("restore", "--all", pi=other.name).stderr)
         self.await_flow(other)
