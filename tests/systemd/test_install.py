@@ -245,7 +245,7 @@ class Install(TwoPis):
         self.assertEqual(await_answer("shop", "/", address=address), "from source")
         self.assertEqual(await_answer("hello", "/", address=address), "from an image")
         self.wait_for("healthy")
-        print(f"{address} answers.", describe())
+        print(f"{address} answers.", on_pc("ssh pi1 agentctl status").stdout)
         self.check_units()
         # Messages and stored files name these paths.
         pages = {f"/usr/share/doc/covey/{p.relative_to(ROOT)}" for p in ROOT.glob("docs/**/*.md")}
