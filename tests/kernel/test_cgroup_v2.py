@@ -3,6 +3,7 @@
 test_cgroup_v2.py PROGRAMS starts an emulated machine, in which ctest runs this file again."""
 
 import os
+import platform
 import sys
 from pathlib import Path
 
@@ -15,9 +16,10 @@ from shortage_lab import Shortage  # noqa: E402
 
 KERNEL = "6.18"
 GROUPS = Path("/sys/fs/cgroup")
+PACKAGE = f"covey_1~deb{platform.freedesktop_os_release()['VERSION_ID']}u1_amd64.deb"
 # It stands for the compiler, and its package says in which group it ran.
 COMPILER = f"""group=$(cut -d : -f 3 /proc/self/cgroup)
-echo $group $(cat {GROUPS}$group/cpu.weight) >build/packages/covey.deb"""
+echo $group $(cat {GROUPS}$group/cpu.weight) >build/packages/{PACKAGE}"""
 
 
 class Journey(Shortage):
@@ -46,7 +48,7 @@ class Journey(Shortage):
         commit_source(clone, COMPILER)
         run("git", "-C", clone, "archive", "-o", "source.tar.gz", "HEAD")
         run("bash", flock.programs / "agent-from-source", clone / "source.tar.gz")
-        self.assertEqual(Path("/var/cache/covey/source/latest/covey.deb").read_text(),
+        self.assertEqual(Path("/var/cache/covey/source/latest", PACKAGE).read_text(),
                          "/covey-compile 1\n")
         self.assertFalse((GROUPS / "covey-compile").exists())
 
