@@ -30,6 +30,7 @@ static int make_environment(const struct git_repo *repo, bool bytes, struct envi
         "GIT_NO_REPLACE_OBJECTS=1", /* refs/replace would show other
                                        content than was checked */
         "GIT_OPTIONAL_LOCKS=0",
+        "GIT_FLUSH=0", /* else each commit of a log is written, and read, by itself */
     };
     size_t used = 0;
 

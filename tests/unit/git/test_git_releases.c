@@ -97,6 +97,10 @@ static void a_release_changes_or_retries_the_app(void **state)
     expect_releases(*state, SAY "app shop v2; say a; say b 'Retry: shop'; say c 'Retry: shop2'",
                     "b* a");
     expect_releases(*state,
+                    SAY "app shop v2; say a; say b 'Retry: shop'; git checkout -qB side;"
+                        " app blog v2; say c; git checkout -q main; git merge -q --no-ff side -m d",
+                    "b* a");
+    expect_releases(*state,
                     SAY "app shop v2; say a; git checkout -qB side; app shop v3; say b;"
                         " git checkout -q main; git merge -q --no-ff -s ours side -m c",
                     "b a*");

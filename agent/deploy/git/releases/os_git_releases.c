@@ -144,13 +144,18 @@ static bool is_merge(const char *record)
 }
 
 /* A merge that sets one version aside retries the other. */
-static bool is_release(const struct search *search, const char *record)
+static bool is_retry(const struct search *search, const char *record)
 {
     const char *trailers = skip_line(skip_line(record));
 
-    return has_id(&search->changes, record) || has_id(&search->merges, record) ||
-           line_has(trailers, search->retry) ||
+    return line_has(trailers, search->retry) ||
            (is_merge(record) && line_has(trailers, search->aside));
+}
+
+static bool is_release(const struct search *search, const char *record)
+{
+    return has_id(&search->changes, record) || has_id(&search->merges, record) ||
+           is_retry(search, record);
 }
 
 static bool may_be_release(const void *search, const char *record)
@@ -204,6 +209,7 @@ static int read_history(const struct git_repo *repo, struct git_releases *releas
         }
         if (rc == ERR_NONE && releases->count < GIT_RELEASES_MAX && is_release(&search, record)) {
             releases->is_first_in_head |= releases->count == 0 && !*has_merge;
+            releases->has_retry |= is_retry(&search, record);
             add_release(releases, record);
         }
     }
@@ -307,11 +313,12 @@ int git_find_release(const struct git_repo *repo, const struct git_releases *rel
         return ERR_NONE;
     snprintf(retry, sizeof retry, "--grep=^Retry: %s$", releases->app);
     rc = read_for_folders(repo, releases, &changes, &changed, err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && releases->has_retry) /* else that search reads the whole history */
         rc = git_read(repo, &retries, &retried, err, WHAT);
     if (rc == ERR_NONE) {
         /* A retry has the files of a release that has failed, and takes its place. */
-        const struct git_release *again = find_listed(releases, retried.output);
+        const struct git_release *again =
+            releases->has_retry ? find_listed(releases, retried.output) : NULL;
 
         *release = find_listed(releases, changed.output);
         if (again != NULL && (*release == NULL || again < *release))

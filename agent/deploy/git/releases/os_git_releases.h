@@ -29,6 +29,7 @@ struct git_releases {
     bool has_objects; /* a workload or a Route in .head; a removed app may have settings there */
     bool
         is_pushed; /* from its own repository: its code is apps/APP/src, and the rest is settings */
+    bool has_retry;        /* a listed release has deployed the app again */
     bool is_first_in_head; /* no merge has followed the newest release, so .head has that one */
     size_t count;
     struct git_release items[GIT_RELEASES_MAX]; /* the newest first */
