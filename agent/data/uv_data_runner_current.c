@@ -68,24 +68,40 @@ struct change {
     struct err err;
 };
 
+struct sweep {
+    const struct data_runner *runner;
+    bool needs_purge;
+};
+
 static void run_sweep(void *value, struct store *store)
 {
+    struct sweep *sweep = value;
+
     (void)store;
-    os_current_sweep(*(const char **)value);
+    os_current_sweep(sweep->runner->machine.state_dir);
+    sweep->needs_purge = os_current_needs_purge(sweep->runner->machine.state_dir);
+}
+
+static void on_swept(void *value)
+{
+    const struct sweep *sweep = value;
+
+    if (sweep->needs_purge)
+        copier_purge(sweep->runner->copier);
 }
 
 static void finish_change(void *context, int rc, const struct err *err)
 {
     struct change *change = context;
     const struct data_runner *runner = change->runner;
+    const struct sweep sweep = {.runner = runner};
 
     os_current_close(&change->dir);
     if (!runner->self->stopping)
         copier_publish_current(runner->copier);
     change->done(change->context, rc, err);
     /* The other side of a copy that was used is of no use. */
-    (void)task_start(data_choose_worker(runner, NULL), run_sweep, NULL,
-                     (const void *)&runner->machine.state_dir, sizeof runner->machine.state_dir,
+    (void)task_start(data_choose_worker(runner, NULL), run_sweep, on_swept, &sweep, sizeof sweep,
                      NULL);
     free(change);
 }

@@ -218,6 +218,8 @@ class Redis(CurrentTest):
         self.flock.must(home, "undrain")
         self.flock.must(home, "wait", "healthy")
         self.assertEqual(self.redis(other, "get key"), "moved")
+        used = other.state / "data/current/redis-notes.0"
+        eventually(lambda: not list(used.glob("*/*")), "the copy's other side to be deleted")
 
         self.redis(other, "set key copied")
         copy = home.state / "data/current/redis-notes.0"

@@ -15,7 +15,9 @@
 #include "agent/sys/os_data_root.h"
 
 #define INFO_MAX 320
-#define SPARE "info.spare" /* the previous info, which the next one overwrites */
+#define SPARE "info.spare"     /* the previous info, which the next one overwrites */
+#define DISCARDED ".discarded" /* the suffix of a former side, until os_current_purge */
+#define ALL_DISCARDED COPY_CURRENT_AREA "/*/*" DISCARDED
 
 /* ---- reading ---- */
 
@@ -173,6 +175,23 @@ int os_current_commit(const struct current_dir *dir, const struct current_info *
     return replace_info(dir->path, text, err);
 }
 
+/* Deleting many files takes long, and the claims of all folders would wait for that. */
+static int discard_side(const struct current_dir *dir, unsigned side, struct err *err)
+{
+    char path[PATH_MAX], discarded[PATH_MAX];
+    struct stat st;
+    int rc = os_current_side(dir, side, path, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (os_lstat(path, &st) != 0)
+        return errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "look at %s", path);
+    rc = os_path_format(discarded, err, "%s/%" PRIu64 DISCARDED, dir->path, (uint64_t)st.st_ino);
+    if (rc == ERR_NONE && rename(path, discarded) != 0)
+        rc = err_errno(err, ERR_IO, errno, "remove %s", path);
+    return rc;
+}
+
 /* The info goes first, so that a power cut cannot leave half of a side as the whole one. */
 int os_current_remove(const struct current_dir *dir, bool keeps_info, struct err *err)
 {
@@ -185,11 +204,8 @@ int os_current_remove(const struct current_dir *dir, bool keeps_info, struct err
         rc = err_errno(err, ERR_IO, errno, "remove %s", path);
     if (rc == ERR_NONE && os_path_format(path, NULL, "%s/" SPARE, dir->path) == ERR_NONE)
         (void)unlink(path);
-    for (unsigned side = 0; rc == ERR_NONE && side < CURRENT_SIDES; side++) {
-        rc = os_current_side(dir, side, path, err);
-        if (rc == ERR_NONE)
-            rc = os_folder_remove(path, err);
-    }
+    for (unsigned side = 0; rc == ERR_NONE && side < CURRENT_SIDES; side++)
+        rc = discard_side(dir, side, err);
     return rc;
 }
 
@@ -269,4 +285,25 @@ void os_current_sweep(const char *state_dir)
     }
     globfree(&found);
     os_bases_sweep(state_dir);
+}
+
+bool os_current_needs_purge(const char *state_dir)
+{
+    glob_t found;
+    size_t count;
+
+    (void)os_data_glob(state_dir, ALL_DISCARDED, 0, &found, NULL);
+    count = found.gl_pathc;
+    globfree(&found);
+    return count > 0;
+}
+
+void os_current_purge(const char *state_dir)
+{
+    glob_t found;
+
+    (void)os_data_glob(state_dir, ALL_DISCARDED, 0, &found, NULL);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        (void)os_folder_remove(found.gl_pathv[i], NULL);
+    globfree(&found);
 }

@@ -51,7 +51,7 @@ int os_current_whole(const struct current_dir *dir, char path[PATH_MAX], struct 
 int os_current_commit(const struct current_dir *dir, const struct current_info *info,
                       struct err *err);
 
-/* Removes the copy, or with @keeps_info only its sides. */
+/* Removes the copy, or with @keeps_info only its sides. os_current_purge frees their space. */
 int os_current_remove(const struct current_dir *dir, bool keeps_info, struct err *err);
 
 /* Makes the data folder @folder the whole side, as @copy. Nothing may run on that folder, and
@@ -71,5 +71,9 @@ int os_current_list(const char *state_dir, struct current_entry **list, size_t *
 /* Removes the sides that no info names, and the bases (os_bases.h) of folders that have left.
  * Best effort. */
 void os_current_sweep(const char *state_dir);
+
+/* Deletes the files of all removed sides. It needs no lock. Best effort. */
+void os_current_purge(const char *state_dir);
+bool os_current_needs_purge(const char *state_dir);
 
 #endif

@@ -277,6 +277,26 @@ int copier_run(struct copier *copier, const char *verb, const char *argument,
     return ERR_NONE;
 }
 
+static void on_purged(void *context, const struct copy_result *result)
+{
+    struct copier *copier = context;
+
+    (void)result; /* the next purge tries again */
+    copier->is_purging = false;
+}
+
+/* One at a time, because the moves of a drain need the other places of COPY_JOBS_MAX. */
+void copier_purge(struct copier *copier)
+{
+    const struct copy_watcher watcher = {.done = on_purged, .context = copier};
+    struct err err;
+
+    copier->needs_purge =
+        copier->is_purging || copier_run(copier, "purge", "", &watcher, &err) != ERR_NONE;
+    if (!copier->needs_purge)
+        copier->is_purging = true;
+}
+
 static void on_connected(void *context, int code, uint8_t *data, size_t size, const char *reason)
 {
     struct copy_job *job = context;
@@ -463,6 +483,8 @@ void copier_check(struct copier *copier)
         copier->publish_at = mono_add(os_clock_now(), PUBLISH_MS);
         copier_publish(copier);
     }
+    if (copier->needs_purge)
+        copier_purge(copier);
     lost_dumps_check(copier);
     verifier_check(copier);
 }

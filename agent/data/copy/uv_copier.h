@@ -31,6 +31,7 @@ struct copier {
     struct folder_watcher *watchers;
     mono_t publish_at;                  /* when the copies are listed again */
     unsigned listings;                  /* that have not ended yet */
+    bool needs_purge, is_purging;       /* see copier_purge */
     char relocating[NODE_NAME_MAX + 1]; /* a workload whose transfers are refused for now; or "" */
 };
 
@@ -47,6 +48,9 @@ void copier_cancel(struct copy_job *job);
 /* Runs a job of agent-data that is not a transfer. Errors: ERR_BUSY, ERR_NOMEM. */
 int copier_run(struct copier *copier, const char *verb, const char *argument,
                const struct copy_watcher *watcher, struct err *err);
+
+/* Has agent-data run os_current_purge, as soon as that can start. */
+void copier_purge(struct copier *copier);
 
 /* Finds the fingerprint of the folder of @instance, and keeps watching it until copier_end_looks or
  * copier_close. No callback follows those. Errors: ERR_BUSY, ERR_NOMEM, ERR_IO. */

@@ -1,15 +1,19 @@
 /* agent-data copies data folders for agentd, which starts one process for each job:
  *
- *   agent-data connect|accept STATE RUN [GROUP...]   one side of a transfer; descriptor 3 is the
- *                                         connection, and the control groups use the source
- *   agent-data carry-connect|carry-accept STATE RUN   encrypts what descriptor 4 and another node
- * say to each other; its order is the key, in hexadecimal agent-data local STATE RUN [GROUP...]
- * both sides agent-data restore-begin|restore-end|restore-abort|export-remove STATE RUN agent-data
- * prepare-begin|prepare-end STATE RUN agent-data verify-STEP STATE RUN      a step of a test
- * restore (uv_copier_verify.c), when idle agent-data root-prepare|root-switch|root-sweep STATE RUN
- * see os_relocation.h agent-data sweep STATE RUN            removes what interrupted jobs have left
+ *   agent-data connect|accept STATE RUN [GROUP...]   one side of a transfer
+ *   agent-data local STATE RUN [GROUP...]            both sides
+ *   agent-data carry-connect|carry-accept STATE RUN  encrypts descriptor 4 for another node
+ *   agent-data restore-begin|restore-end|restore-abort|export-remove STATE RUN
+ *   agent-data prepare-begin|prepare-end STATE RUN
+ *   agent-data verify-STEP STATE RUN      a step of a test restore (uv_copier_verify.c), when idle
+ *   agent-data root-prepare|root-switch|root-sweep STATE RUN    see os_relocation.h
+ *   agent-data sweep STATE RUN            removes what interrupted jobs have left
+ *   agent-data purge STATE RUN            deletes the files of former current copies
  *   agent-data watch STATE RUN INSTANCE   see watch/os_watcher.h
  *   agent-data snapshot FROM NAME TO      copies a live SQLite file, for agent-software
+ *
+ * Descriptor 3 is the connection to the other node, and the control groups use the source. The
+ * order of a carrier is its key, in hexadecimal.
  *
  * The first line of standard input is the order (request.h) or the instance to restore. A transfer
  * is cancelled by SIGTERM or the end of standard input, so it does not outlive agentd. Standard
@@ -228,6 +232,7 @@ static void sweep(const char *state_dir, const char *run_dir)
 {
     os_copies_sweep(state_dir);
     os_current_sweep(state_dir);
+    os_current_purge(state_dir);
     os_copies_sweep(run_dir); /* it has snapshots */
 }
 
@@ -269,6 +274,8 @@ static int run_job(const char *verb, const char *state_dir, const char *run_dir,
         os_relocation_sweep(state_dir, run_dir);
     else if (strcmp(verb, "sweep") == 0)
         sweep(state_dir, run_dir);
+    else if (strcmp(verb, "purge") == 0)
+        os_current_purge(state_dir);
     else
         return print_usage();
     if (rc != ERR_NONE)
