@@ -269,17 +269,10 @@ class Systemd(unittest.TestCase):
         known = killed()
         shims = [int(pid) for pid in cat(group / "cgroup.procs").split() if int(pid) != before]
         self.assertTrue(shims, "shims live in the unit's group")
-        # Half of agentd's own memory too little: it is the largest, and without it the shims have room.
-        used = dict(line.split() for line in cat(group / "memory.stat").splitlines())
-        own = int(status_of(before, "RssAnon").split()[0]) * 1024
-        # The kernel kills before it returns, and until nothing is missing. The next agentd shall have room.
-        for limit in (str(int(used["anon"]) + int(used["kernel"]) - own // 2), "max"):
-            try:
-                (group / "memory.max").write_text(limit)
-            except OSError:
-                pass  # not enough could be reclaimed; or systemd has taken limit and controller away
+        # A limit just below the group's use can kill a shim too. This key kills one process.
+        Path(f"/proc/{before}/oom_score_adj").write_text("1000")
+        Path("/proc/sysrq-trigger").write_text("f")
         eventually(lambda: killed() > known, lambda: cat(group / "memory.events"))
-        figures["killed for want of memory"] = killed() - known
         eventually(lambda: main_pid() not in (0, before) and answers(),
                    lambda: run("journalctl", "-u", "agentd", "-n", "30", "--no-pager").stdout)
         self.kept()
