@@ -124,14 +124,28 @@ def add_worst(report: Report, what: str, values: dict[str, float], unit: str, go
             report.add(f"{what}: {name}", values[name], unit, goal=goal)
 
 
+def find_goal_ms(name: str) -> int | None:
+    if name.startswith("view"):
+        return VIEW_MS
+    return READING_MS if any(row.name == name for row in owner_rows.READING) else None
+
+
+def make_table(stages: dict[str, dict[str, Time]]) -> list[list[str]]:
+    """For figures.py: the wall time of each row in each stage."""
+    table = [["", *stages, "goal"]]
+    for name in stages[STAGES[-1].name]:
+        walls = [times[name].wall for times in stages.values()]
+        goal = find_goal_ms(name)
+        verdict = "" if goal is None else f"<= {goal}" + (": MISSED" if max(walls) > goal else "")
+        table.append([f"{name}, ms", *(f"{wall:.0f}" for wall in walls), verdict])
+    return table
+
+
 def judge(report: Report, stage: Stage, times: dict[str, Time], earlier: dict[str, Time]) -> None:
-    reading = {row.name for row in owner_rows.READING}
-    add_worst(report, f"{stage.name}, the slowest that reads",
-              {name: took.wall for name, took in times.items() if name in reading},
-              "ms", READING_MS)
-    add_worst(report, "  the slowest",
-              {name: took.wall for name, took in times.items() if name.startswith("view")},
-              "ms", VIEW_MS)
+    for what, goal in ((f"{stage.name}, the slowest that reads", READING_MS),
+                       ("  the slowest", VIEW_MS)):
+        walls = {name: took.wall for name, took in times.items() if find_goal_ms(name) == goal}
+        add_worst(report, what, walls, "ms", goal)
     add_worst(report, "  the longest without a word",
               {name: took.silence for name, took in times.items()}, "ms", SILENCE_MS)
     if stage.growth is not None:
@@ -166,6 +180,7 @@ def measure(cluster: Cluster, report: Report, options: argparse.Namespace) -> No
         judge(report, stage, times, earlier)
         stages[stage.name] = earlier = times
         print_times(stage.name, times)
+    report.head["table"] = make_table(stages)
     report.head["times"] = {stage: {name: took._asdict() for name, took in times.items()}
                             for stage, times in stages.items()}
 
