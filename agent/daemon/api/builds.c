@@ -230,8 +230,8 @@ void api_get_build_log(struct api *api, struct http_request *request)
     if (id == NULL || node == NULL || !results_id_is_valid(id))
         uv_http_text(request, 400, "expected ?node=NODE&id=ID, as agentctl builds lists them\n");
     else
-        api_query_nodes(api, request, "build-log", json_pack("{s:s, s:I}", "id", id, "from", from),
-                        node, api_reply_only_answer);
+        api_relay_query(api, request, "build-log", json_pack("{s:s, s:I}", "id", id, "from", from),
+                        node);
 }
 
 /* ---- an image in a registry ---- */

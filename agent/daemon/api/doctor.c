@@ -50,6 +50,5 @@ void api_post_doctor(struct api *api, struct http_request *request)
     const char *node = api_body_string(api, request, "node", "pi1");
 
     if (node != NULL)
-        api_query_nodes(api, request, "doctor", json_incref(api->body), node,
-                        api_reply_only_answer);
+        api_relay_query(api, request, "doctor", json_incref(api->body), node);
 }

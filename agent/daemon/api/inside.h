@@ -51,8 +51,9 @@ void api_query_nodes(struct api *api, struct http_request *request, const char *
 /* Returns the answer (borrowed) of a query to one node. If it failed, replies and returns NULL. */
 json_t *api_only_answer(struct http_request *request, const json_t *answers);
 
-/* Replies with that answer as it is. */
-api_answered api_reply_only_answer;
+/* Sends a query to @node, and replies to @request with the answer as it is. */
+void api_relay_query(struct api *api, struct http_request *request, const char *what,
+                     json_t *arguments, const char *node);
 
 /* Returns the cached events of other nodes for the page, oldest first; borrowed, may be NULL.
  * Starts a refresh if the cache is old. */

@@ -64,8 +64,7 @@ void api_post_k3s_job(struct api *api, struct http_request *request)
     const char *node = api_body_string(api, request, "node", "pi1");
 
     if (node != NULL)
-        api_query_nodes(api, request, "k3s-job", json_incref(api->body), node,
-                        api_reply_only_answer);
+        api_relay_query(api, request, "k3s-job", json_incref(api->body), node);
 }
 
 /* ---- the key of a sealed copy ---- */

@@ -72,8 +72,8 @@ struct queried_node { /* a node to query */
 struct query {
     struct api *api;
     struct http_request *request; /* NULL if no client is waiting */
-    bool finished;                /* done was called */
-    api_answered *done;
+    bool finished;                /* done was called, or the request is answered */
+    api_answered *done;           /* NULL: of api_relay_query */
     const char *what;
     json_t *arguments;
     json_t *answers; /* received so far */
@@ -102,22 +102,22 @@ static void add_result(struct query *a, const struct queried_node *node, const c
 /* Calls done once, with the answers so far. */
 static void finish_query(struct query *a)
 {
-    if (!a->finished)
+    if (!a->finished && a->done != NULL)
         a->done(a->api, a->request, a->answers);
+    else if (!a->finished)
+        (void)api_only_answer(a->request, a->answers); /* which replies with the problem */
     a->finished = true;
 }
 
 static void query_next_nodes(struct query *a);
 
-static void on_reply(void *context, int code, uint8_t *data, size_t size, const char *reason)
+static void add_reply(const struct queried_node *node, int code, uint8_t *data, size_t size,
+                      const char *reason)
 {
-    struct queried_node *node = context;
     struct query *a = node->query;
     json_t *document = code == ERR_NONE ? json_loadb((char *)data, size, 0, NULL) : NULL;
 
     free(data);
-    node->replied = true;
-    a->waiting--;
     if (document != NULL)
         add_result(a, node, "answer", document);
     else
@@ -126,6 +126,23 @@ static void on_reply(void *context, int code, uint8_t *data, size_t size, const 
                                : code == ERR_VERSION
                                    ? "its agent is too old for this request: upgrade it"
                                    : reason));
+}
+
+static void on_reply(void *context, int code, uint8_t *data, size_t size, const char *reason)
+{
+    struct queried_node *node = context;
+    struct query *a = node->query;
+    /* Parsing it and writing it again would double the time of a download through this node. */
+    bool is_relayed = a->done == NULL && code == ERR_NONE && !a->finished;
+
+    node->replied = true;
+    a->waiting--;
+    if (is_relayed) {
+        uv_http_reply(a->request, 200, "application/json", (char *)data, size, NULL);
+        a->finished = true;
+    } else {
+        add_reply(node, code, data, size, reason);
+    }
     query_next_nodes(a);
 }
 
@@ -242,11 +259,8 @@ json_t *api_only_answer(struct http_request *request, const json_t *answers)
     return answer;
 }
 
-void api_reply_only_answer(struct api *api, struct http_request *request, const json_t *answers)
+void api_relay_query(struct api *api, struct http_request *request, const char *what,
+                     json_t *arguments, const char *node)
 {
-    json_t *answer = api_only_answer(request, answers);
-
-    (void)api;
-    if (answer != NULL)
-        api_reply_json(request, json_incref(answer));
+    api_query_nodes(api, request, what, arguments, node, NULL);
 }

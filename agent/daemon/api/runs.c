@@ -124,6 +124,5 @@ void api_post_one_off(struct api *api, struct http_request *request)
     if (node == NULL)
         api_reply_json(request, one_offs_exchange(&api->executor->one_offs, api->body, false));
     else
-        api_query_nodes(api, request, "one-off", json_incref(api->body), node,
-                        api_reply_only_answer);
+        api_relay_query(api, request, "one-off", json_incref(api->body), node);
 }
