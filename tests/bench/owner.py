@@ -62,7 +62,8 @@ def read_cpu_ms(cluster: Cluster) -> float:
 
 def time_command(cluster: Cluster, row: Row) -> Time:
     line = row.line(cluster) if callable(row.line) else row.line.format(n=next(cluster.numbers))
-    command = ["git", *shlex.split(line)] if row.folder else [cluster.ssh, "covey@pi1", line]
+    login = [cluster.ssh, f"covey@{row.pi(cluster)}", line]
+    command = ["git", *shlex.split(line)] if row.folder else login
     with tempfile.TemporaryFile() as given:
         given.write(row.input(cluster) if callable(row.input) else row.input)
         given.seek(0)

@@ -30,6 +30,7 @@ class Row:
     statuses: tuple[int, ...] = (0,)
     is_timed: bool = True
     folder: str = ""  # of the clone in which the line is given to git, instead of the login
+    pi: Callable[[Cluster], str] = lambda _: "pi1"  # of the login
 
 
 def row(line: str, name: str = "", **more: object) -> Row:
@@ -66,8 +67,16 @@ def commit_to_cluster(cluster: Cluster) -> str:
     return "push covey@pi1:flock.git HEAD:main"
 
 
+def name_home(cluster: Cluster) -> str:
+    return str(cluster.home("shop").name)
+
+
+def name_other(cluster: Cluster) -> str:
+    return str(cluster.flock.other(cluster.home("shop")).name)
+
+
 def move_shop(cluster: Cluster) -> str:
-    return f"data move shop {cluster.flock.other(cluster.home('shop')).name}"
+    return f"data move shop {name_other(cluster)}"
 
 
 def restore_shop(cluster: Cluster) -> str:
@@ -104,7 +113,8 @@ GROUPS = [
     [row("page")],
     [row("run shop true")],
     [verb("cron run shop-mail --wait")],
-    [row("files shop get ~/uploads/", "files, get a folder")],
+    [row("files shop get ~/uploads/", "files, get a folder", pi=name_home)],
+    [row("files shop get ~/uploads/", "files, get it through the other Pi", pi=name_other)],
     [row("files shop put note.txt --force", "files, put", input=b"a note")],
     [row("restart shop")],
     [row("config shop set WORD={n}", "config, set"),
