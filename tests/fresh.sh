@@ -16,7 +16,7 @@ usage: tests/fresh.sh [--keep] [12|13|12-i386]... [-- COMMAND]
 Installs each minimal Debian (default: all three) in ~/.cache/covey/roots, copies this checkout's files
 into it, and runs ./provisioning/demo.sh --check and ./tests/run.sh there. It adds no package, and
 passes on only how this machine reaches Debian's archive and PyPI. It needs root and a network, and
-takes about 10 minutes and 4 GB for each system. The output is also in build/fresh/SYSTEM.log.
+takes about 20 minutes and 4 GB for each system. The output is also in build/fresh/SYSTEM.log.
 
 12-i386 is a 32-bit system on this machine's 64-bit kernel, as 32-bit Raspberry Pi OS is on a Pi 4.
 
