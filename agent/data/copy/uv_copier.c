@@ -255,7 +255,7 @@ bool copier_has_transfer(const struct copier *copier, const char *workload)
     for (const struct copy_job *job = copier->jobs; job != NULL; job = job->next)
         if (strcmp(job->workload, workload) == 0)
             return true;
-    return copier->is_purging || copier->needs_purge; /* which may delete some of its files */
+    return copier->is_purging || copier->needs_purge;
 }
 
 static void note_source(struct copy_job *job, const struct copy_request *request)

@@ -58,6 +58,7 @@ int copier_look(struct copier *copier, const char *instance, const struct look_w
                 struct err *err);
 void copier_end_looks(struct copier *copier, const char *instance);
 
+/* A purge counts too, because it may delete files of @workload. */
 bool copier_has_transfer(const struct copier *copier, const char *workload);
 bool copier_runs_hook(const struct copier *copier); /* or a verification */
 
