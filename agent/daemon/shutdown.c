@@ -59,11 +59,18 @@ static void stop_fetcher(void *context)
     stop_worker(&agent->api.fetcher, stop_remotes, agent);
 }
 
+static void stop_deleter(void *context)
+{
+    struct agent *agent = context;
+
+    stop_worker(&agent->data.deleter, stop_fetcher, agent);
+}
+
 static void stop_data(void *context)
 {
     struct agent *agent = context;
 
-    stop_worker(&agent->data.worker, stop_fetcher, agent);
+    stop_worker(&agent->data.worker, stop_deleter, agent);
 }
 
 static void stop_disk_workers(void *context)

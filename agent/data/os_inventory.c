@@ -288,8 +288,8 @@ void os_inventory_sweep(const char *state_dir)
     (void)os_data_glob(state_dir, "data/staging/*", GLOB_ONLYDIR, &found, NULL);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         const char *name = strrchr(found.gl_pathv[i], '/') + 1;
-        const char *prefixed = strchr(name, '_');
-        if (data_instance_valid(prefixed != NULL ? prefixed + 1 : name))
+
+        if (data_instance_valid(copy_staged_instance(name)))
             (void)os_staged_remove(state_dir, name, NULL); /* unless it is being written */
     }
     globfree(&found);

@@ -106,15 +106,18 @@ static int set_aside(void *io, const char *instance, data_done *done, void *cont
     return folders_set_aside(runner->folders, instance, done, context, err);
 }
 
+/* A first step on the data worker renames what it can, in the order of the requests. Deleting the
+ * files is a second step, so that an operation with nothing to delete does not wait for others. */
 struct discard {
     const struct data_runner *runner;
-    const char *path, *staged;
+    const char *path, *staged, *instance;
     data_done *done;
     void *context;
+    char renamed[INSTANCE_MAX]; /* as os_staged_discard has set it */
     struct err err;
 };
 
-static void run_discard(void *value, struct store *store)
+static void run_deletion(void *value, struct store *store)
 {
     struct discard *task = value;
     const char *state_dir = task->runner->machine.state_dir;
@@ -122,7 +125,7 @@ static void run_discard(void *value, struct store *store)
     (void)store;
     task->err.code = task->path != NULL
                          ? os_inventory_delete(state_dir, task->path, task->staged, &task->err)
-                         : os_staged_remove(state_dir, task->staged, &task->err);
+                         : os_staged_remove(state_dir, task->renamed, &task->err);
 }
 
 static void on_discarded(void *value)
@@ -134,13 +137,43 @@ static void on_discarded(void *value)
     task->done(task->context, task->err.code, &task->err);
 }
 
+static int start_deletion(const struct discard *task, struct err *err)
+{
+    const struct data_runner *runner = task->runner;
+    struct worker *deleter =
+        self_choose_worker(runner->self, task->instance, DISK_WORK_DELETE, runner->deleter);
+
+    return task_start(deleter, run_deletion, on_discarded, task, sizeof *task, err);
+}
+
+static void run_renaming(void *value, struct store *store)
+{
+    struct discard *task = value;
+    const char *state_dir = task->runner->machine.state_dir;
+
+    (void)store;
+    task->err.code = task->path != NULL
+                         ? os_inventory_delete(state_dir, task->path, task->staged, &task->err)
+                         : os_staged_discard(state_dir, task->staged, task->renamed, &task->err);
+}
+
+static void on_renamed(void *value)
+{
+    struct discard *task = value;
+
+    if (task->renamed[0] == '\0' || start_deletion(task, &task->err) != ERR_NONE)
+        on_discarded(task);
+}
+
 static int discard(void *io, const char *path, const char *staged, data_done *done, void *context,
                    struct err *err)
 {
-    const struct discard task = {io, path, staged, done, .context = context};
-    const char *instance = strchr(staged, '_') != NULL ? strchr(staged, '_') + 1 : staged;
+    const char *instance = copy_staged_instance(staged);
+    const struct discard task = {io, path, staged, instance, done, .context = context};
 
-    return task_start(data_choose_worker(io, instance), run_discard, on_discarded, &task,
+    if (path != NULL && copy_source_is_copy(path))
+        return start_deletion(&task, err);
+    return task_start(data_choose_worker(io, instance), run_renaming, on_renamed, &task,
                       sizeof task, err);
 }
 
@@ -268,6 +301,8 @@ int data_runner_open(struct data_runner *runner, struct err *err)
     const char *state_dir = runner->self->config->state_dir;
     int rc = worker_create(runner->self->loop, NULL, &runner->worker, err);
 
+    if (rc == ERR_NONE)
+        rc = worker_create(runner->self->loop, NULL, &runner->deleter, err);
     uv_timer_init(runner->self->loop, &runner->timer);
     runner->timer.data = &runner->machine;
     return rc == ERR_NONE ? task_start(runner->worker, run_sweep, NULL, (const void *)&state_dir,

@@ -15,7 +15,9 @@ struct data_runner {
     struct folders *folders;
     struct copier *copier;
 
-    struct worker *worker; /* deletes directories; NULL during shutdown */
+    /* Both are NULL during shutdown. A deletion may take minutes, and no failover may wait for it.
+     */
+    struct worker *worker, *deleter;
     uv_timer_t timer;
     struct data_machine machine; /* all zero until data_runner_enter */
 };

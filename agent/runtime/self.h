@@ -16,7 +16,7 @@
 #define SELF_NOTICE_MAX 160
 
 /* A disk may hang, so whatever touches one runs on a worker that nothing else needs. */
-enum disk_work { DISK_WORK_SHORT, DISK_WORK_LONG, DISK_WORK_KINDS };
+enum disk_work { DISK_WORK_SHORT, DISK_WORK_LONG, DISK_WORK_DELETE, DISK_WORK_KINDS };
 
 struct self {
     uv_loop_t *loop;

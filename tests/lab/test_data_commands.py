@@ -10,6 +10,7 @@ import data_lab
 import flock
 from data_lab import block
 from flock import eventually
+from held_deletion import HeldDeletion
 
 NOTES = block("Make copies")
 # Which copy is the newest must not depend on a full hour. With "stop", a folder that has no copy on
@@ -181,9 +182,29 @@ class Commands(data_lab.DataTest):
         self.assertIn("nothing was deleted, because pi2", done.stderr)
         self.pi2.start()
         flock.eventually(lambda: "not known" not in self.pi1.ctl("data").stderr, "pi2 is silent")
-        self.must("data", "remove", "notes", "--yes")
+        self.remove_beside_a_move("notes", "notebook")
         self.assertEqual(self.item("notes"), {})
+        self.assertEqual(list(self.flock.folder.glob("pi?/state/data/staging/*")), [])
         self.flock.settle()
+
+    def remove_beside_a_move(self, removed: str, moved: str) -> None:
+        """The move goes to the Pi that deletes, and ends while the deletion is held up."""
+        pi, aside = next((pi, note.parent) for pi in self.flock.pis
+                         for note in pi.state.glob(f"data/aside/{removed}.0/*/note"))
+        eventually(lambda: len(self.item(moved)["nodes"]) == 2, lambda: self.item(moved))
+        if self.kept(moved) is pi:
+            self.must("data", "move", moved, "pi1" if pi is self.pi2 else "pi2")
+        folder = aside / "large"
+        folder.mkdir()
+        (folder / "file").touch()
+        with HeldDeletion(folder) as deletion:
+            removal = subprocess.Popen([flock.programs / "agentctl", "--socket",
+                                        pi.run / "agent.sock", "data", "remove", removed, "--yes"])
+            self.addCleanup(removal.kill)
+            deletion.await_start()
+            self.must("data", "move", moved, pi.name)
+            self.assertIsNone(removal.poll())
+        self.assertEqual(removal.wait(), 0)
 
     def test_8_run_upgrade_and_revoke(self):
         self.flock.apply({"cluster.yaml": flock.OLD_DEFAULTS})

@@ -508,19 +508,61 @@ int os_staged_close(const char *path, struct err *err)
     return ERR_NONE;
 }
 
-int os_staged_remove(const char *state_dir, const char *name, struct err *err)
+/* *@lock is -1 if nothing is staged as @name, and after an error. */
+static int lock_staged(const char *state_dir, const char *name, char path[PATH_MAX], int *lock,
+                       struct err *err)
 {
-    char path[PATH_MAX];
     int rc = os_staged_path(state_dir, name, path, err);
-    int lock;
 
+    *lock = -1;
     if (rc != ERR_NONE)
         return rc;
     *strrchr(path, '/') = '\0';
-    lock = try_lock(path);
+    *lock = try_lock(path);
+    return *lock >= 0 || errno == ENOENT ? ERR_NONE : lock_failed(path, err);
+}
+
+int os_staged_remove(const char *state_dir, const char *name, struct err *err)
+{
+    char path[PATH_MAX];
+    int lock, rc = lock_staged(state_dir, name, path, &lock, err);
+
     if (lock < 0)
-        return errno == ENOENT ? ERR_NONE : lock_failed(path, err);
+        return rc;
     rc = os_folder_remove(path, err);
+    close(lock);
+    return rc;
+}
+
+/* The inode's number keeps the new name apart from that of any other directory. */
+static bool rename_staged(const char *path, const char *name, char renamed[INSTANCE_MAX])
+{
+    int parent_length = (int)(strrchr(path, '/') - path);
+    char to[PATH_MAX];
+    struct stat st;
+
+    if (os_lstat(path, &st) != 0)
+        return false;
+    snprintf(renamed, INSTANCE_MAX, "discarded%" PRIu64 "_%s", (uint64_t)st.st_ino,
+             copy_staged_instance(name));
+    return os_path_format(to, NULL, "%.*s/%s", parent_length, path, renamed) == ERR_NONE &&
+           rename(path, to) == 0;
+}
+
+int os_staged_discard(const char *state_dir, const char *name, char renamed[INSTANCE_MAX],
+                      struct err *err)
+{
+    char path[PATH_MAX];
+    int lock, rc = lock_staged(state_dir, name, path, &lock, err);
+
+    renamed[0] = '\0';
+    if (lock < 0)
+        return rc;
+    /* A full card may have no room for a new name. */
+    if (rmdir(path) != 0 && !rename_staged(path, name, renamed)) {
+        renamed[0] = '\0';
+        rc = os_folder_remove(path, err);
+    }
     close(lock);
     return rc;
 }

@@ -88,6 +88,11 @@ int os_staged_close(const char *path, struct err *err);
  * ERR_INVALID, ERR_IO. */
 int os_staged_remove(const char *state_dir, const char *name, struct err *err);
 
+/* The same, but it only frees @name. Unless @renamed is then "", the files are still staged under
+ * that name, which nothing else uses. */
+int os_staged_discard(const char *state_dir, const char *name, char renamed[INSTANCE_MAX],
+                      struct err *err);
+
 /* ---- for agent-data ---- */
 
 #define COPY_PART "part"

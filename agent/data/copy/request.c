@@ -42,6 +42,13 @@ bool copy_name_valid(const char *name)
     return name[0] != '\0' && name[name_length(name)] == '\0';
 }
 
+const char *copy_staged_instance(const char *name)
+{
+    const char *separator = strchr(name, '_');
+
+    return separator != NULL ? separator + 1 : name;
+}
+
 /* Whether @path is @prefix followed by exactly @parts names. */
 static bool has_form(const char *path, const char *prefix, int parts)
 {

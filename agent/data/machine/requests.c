@@ -402,7 +402,7 @@ static int make_room(struct data_machine *machine, const struct data_job *job, s
     size_t count = 0;
 
     for (struct data_job **at = &machine->jobs; *at != NULL; at = &(*at)->next, count++) {
-        /* The worker finishes a cleanup before it begins the next job. */
+        /* A cleanup frees the staged name before the next job's first step. */
         if ((*at)->operation.step < OPERATION_CLEAN && strcmp((*at)->name, job->name) == 0)
             return err_set(err, ERR_BUSY, "another operation on %s is running: see agentctl data",
                            job->name);
