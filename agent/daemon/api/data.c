@@ -206,7 +206,8 @@ static void on_forwarded(void *request, int code, uint8_t *data, size_t size, co
     api_reply_error(request, &err);
 }
 
-/* Sends @arguments (taken over) with @verb to the node that they name, or else to this one. */
+/* Sends @arguments (taken over) with @verb to the node that they name, or else to this one. Unlike
+ * api_relay_query, it passes on the code of a refusal, by which agentctl decides what to do. */
 static void forward(struct api *api, struct http_request *request, const char *verb,
                     json_t *arguments)
 {
