@@ -158,6 +158,16 @@ int client_request(const struct context *context, const char *method, const char
 /* The answer to GET @path. NULL: @err, which may be NULL, says why. */
 json_t *client_get(const struct context *context, const char *path, struct err *err);
 
+/* client_get in two steps, so that the agent works on it while the caller does something else. Call
+ * client_end_get once: it also reports a failure to begin. */
+struct client_call {
+    int fd;
+    struct err err;
+};
+
+void client_begin_get(const struct context *context, const char *path, struct client_call *call);
+json_t *client_end_get(struct client_call *call, struct err *err);
+
 /* POSTs @body, which it releases. @body and @answer may be NULL. */
 int client_post(const struct context *context, const char *path, json_t *body, json_t **answer,
                 struct err *err);

@@ -203,45 +203,66 @@ static int understand(char *data, size_t size, json_t **answer, char **text, str
     return ERR_NONE;
 }
 
-/* Takes @payload, which may be NULL. */
-static int request(const struct context *context, const char *method, const char *path,
-                   char *payload, json_t **answer, char **text, struct err *err)
+/* @payload may be NULL. */
+static void send_request(const struct context *context, const char *method, const char *path,
+                         const char *payload, struct client_call *call)
 {
     size_t payload_size = payload != NULL ? strlen(payload) : 0;
     bool server = is_address(context->socket);
+    struct err *err = &call->err;
     char header[HEADER_MAX];
-    char *data = NULL;
-    size_t size = 0;
-    int fd = -1;
     int n;
     int rc;
 
+    *call = (struct client_call){.fd = -1};
     n = snprintf(header, sizeof header,
                  "%s %s HTTP/1.%d\r\nHost: agent\r\nConnection: close\r\n%s"
                  "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
                  method, path, !server, choose_quote_header(),
                  payload_size); /* 1.0: the answer comes in one piece */
     if (n < 0 || (size_t)n >= sizeof header) {
-        free(payload);
-        return err_set(err, ERR_USAGE, "the request is too long");
+        err_set(err, ERR_USAGE, "the request is too long");
+        return;
     }
-    rc = open_socket(context, server ? AF_INET : AF_UNIX, &fd, err);
+    rc = open_socket(context, server ? AF_INET : AF_UNIX, &call->fd, err);
     if (rc == ERR_NONE)
-        rc = server ? connect_server(context, fd, err) : connect_agent(context, fd, err);
+        rc =
+            server ? connect_server(context, call->fd, err) : connect_agent(context, call->fd, err);
     /* A server may answer and close before it has read the request (RFC 9112, section 9.5). */
     if (rc == ERR_NONE &&
-        (!os_send_all(fd, header, (size_t)n) || !os_send_all(fd, payload, payload_size)) &&
+        (!os_send_all(call->fd, header, (size_t)n) ||
+         !os_send_all(call->fd, payload, payload_size)) &&
         errno != EPIPE && errno != ECONNRESET)
-        rc = err_errno(err, ERR_UNREACHABLE, errno, "talk to the agent");
+        err_errno(err, ERR_UNREACHABLE, errno, "talk to the agent");
+}
+
+static int receive_answer(struct client_call *call, json_t **answer, char **text, struct err *err)
+{
+    char *data = NULL;
+    size_t size = 0;
+    int rc = call->err.code;
+
     if (rc == ERR_NONE)
-        rc = receive_all(fd, &data, &size, err);
+        rc = receive_all(call->fd, &data, &size, err);
+    else if (err != NULL)
+        *err = call->err;
     if (rc == ERR_NONE)
         rc = understand(data, size, answer, text, err);
-    if (fd >= 0)
-        close(fd);
+    if (call->fd >= 0)
+        close(call->fd);
     free(data);
-    free(payload);
     return rc;
+}
+
+/* Takes @payload, which may be NULL. */
+static int request(const struct context *context, const char *method, const char *path,
+                   char *payload, json_t **answer, char **text, struct err *err)
+{
+    struct client_call call;
+
+    send_request(context, method, path, payload, &call);
+    free(payload);
+    return receive_answer(&call, answer, text, err);
 }
 
 int client_request(const struct context *context, const char *method, const char *path,
@@ -251,12 +272,25 @@ int client_request(const struct context *context, const char *method, const char
                    answer, text, err);
 }
 
-json_t *client_get(const struct context *context, const char *path, struct err *err)
+void client_begin_get(const struct context *context, const char *path, struct client_call *call)
+{
+    send_request(context, "GET", path, NULL, call);
+}
+
+json_t *client_end_get(struct client_call *call, struct err *err)
 {
     json_t *answer = NULL;
 
-    (void)request(context, "GET", path, NULL, &answer, NULL, err);
+    (void)receive_answer(call, &answer, NULL, err);
     return answer;
+}
+
+json_t *client_get(const struct context *context, const char *path, struct err *err)
+{
+    struct client_call call;
+
+    client_begin_get(context, path, &call);
+    return client_end_get(&call, err);
 }
 
 int client_post(const struct context *context, const char *path, json_t *body, json_t **answer,

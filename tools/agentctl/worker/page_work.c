@@ -116,7 +116,8 @@ int page_work(const struct context *context, const char *id, json_t *order)
         return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     lines = json_array();
     part = commit_files_fetch_for_app(context, app, NULL);
-    rc = survey_read_with(context, app, part, &survey, &err);
+    survey_begin(context, app, part, &survey);
+    rc = survey_end(context, &survey, &err);
     desired_free(part);
     add_releases(lines, &survey.timeline);
     if (rc != ERR_NONE && survey.timeline.releases.json == NULL)

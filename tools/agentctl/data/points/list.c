@@ -341,16 +341,17 @@ int points_list(const struct context *context, const char *app, struct desired *
     struct listed listed = {.shows_all = shows_all};
     struct timeline *timeline = &listed.own.timeline;
     struct err err;
-    int rc = survey_read_with(context, app, running, &listed.own, &err);
+    int rc;
 
+    survey_begin(context, app, running, &listed.own);
+    read_spans(context, timeline);
+    rc = survey_end(context, &listed.own, &err);
     if (rc == ERR_NONE && timeline->part_count == 0 && timeline->count == 0)
         rc = err_set(&err, ERR_NOTFOUND, POINTS_NO_PARTS, app);
     if (rc == ERR_NONE)
         rc = read_former(context, &listed, &err);
-    if (rc == ERR_NONE) {
-        read_spans(context, timeline);
+    if (rc == ERR_NONE)
         print_list(context, &listed);
-    }
     survey_free(&listed.former);
     survey_free(&listed.own);
     return rc == ERR_NONE ? 0 : fail(&err);

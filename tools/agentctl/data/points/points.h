@@ -21,18 +21,22 @@ struct survey { /* what the cluster has of one app; begins as {0} */
     struct catalog catalog;
     json_t *offsite; /* the index of the snapshots, or NULL */
     char stored_name[INSTANCE_MAX];
+    struct client_call releases_call; /* these two are for survey_end */
+    struct err parts_err;
 };
 
 /* Replaces @survey. Free it after a failure too. */
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err);
-/* The same with the @running state that the caller has just read, unless that is NULL. */
-int survey_read_with(const struct context *context, const char *app, struct desired *running,
-                     struct survey *survey, struct err *err);
 /* The same for an app whose data another one gets. If it was removed, it has the parts of which
  * there are backups. */
 int survey_read_source(const struct context *context, const char *app, struct survey *survey,
                        struct err *err);
+/* survey_read in two steps, with the @running state that the caller has just read, unless that is
+ * NULL. Between them the timeline has only its parts, and the agent reads the releases. */
+void survey_begin(const struct context *context, const char *app, struct desired *running,
+                  struct survey *survey);
+int survey_end(const struct context *context, struct survey *survey, struct err *err);
 /* Reads only the folders and copies again, which costs the agent much less. */
 int survey_read_data(const struct context *context, struct survey *survey, struct err *err);
 void survey_free(struct survey *survey);

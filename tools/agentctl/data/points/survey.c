@@ -86,17 +86,23 @@ static int add_database(struct survey *survey, const struct tree_node *entry, st
     return add_part(survey, &part, err);
 }
 
-static int fetch_releases(const struct context *context, const char *app, const char *running,
-                          const json_t *history, struct answer_releases *releases, struct err *err)
+static void ask_for_releases(const struct context *context, const char *app, const char *running,
+                             struct client_call *call)
 {
     char path[QUERY_MAX];
-    json_t *json;
 
-    *releases = (struct answer_releases){0};
     snprintf(path, sizeof path, "/v1/releases?app=%.63s", app);
     if (running != NULL)
         text_join(path, sizeof path, "&", "running=%s", running);
-    json = client_get(context, path, err);
+    client_begin_get(context, path, call);
+}
+
+static int take_releases(struct client_call *call, const json_t *history,
+                         struct answer_releases *releases, struct err *err)
+{
+    json_t *json = client_end_get(call, err);
+
+    *releases = (struct answer_releases){0};
     if (json == NULL)
         return err->code;
     if (!answer_read_releases(json, history, releases))
@@ -107,7 +113,10 @@ static int fetch_releases(const struct context *context, const char *app, const 
 int survey_read_releases(const struct context *context, const char *app, const char *running,
                          struct answer_releases *releases, struct err *err)
 {
-    return fetch_releases(context, app, running, NULL, releases, err);
+    struct client_call call;
+
+    ask_for_releases(context, app, running, &call);
+    return take_releases(&call, NULL, releases, err);
 }
 
 static int read_history(const struct context *context, struct survey *survey, struct err *err)
@@ -116,9 +125,11 @@ static int read_history(const struct context *context, struct survey *survey, st
     json_t *history = client_get(context, "/v1/history?limit=200", err);
     int rc;
 
-    if (history == NULL)
+    if (history == NULL) {
+        json_decref(client_end_get(&survey->releases_call, NULL));
         return err->code;
-    rc = fetch_releases(context, survey->app, NULL, history, &timeline->releases, err);
+    }
+    rc = take_releases(&survey->releases_call, history, &timeline->releases, err);
     json_decref(history);
     if (rc != ERR_NONE && rc != ERR_NOTFOUND)
         return rc;
@@ -130,7 +141,7 @@ static int read_history(const struct context *context, struct survey *survey, st
     return ERR_NONE;
 }
 
-int survey_read_data(const struct context *context, struct survey *survey, struct err *err)
+static int read_parts(const struct context *context, struct survey *survey, struct err *err)
 {
     int rc;
 
@@ -141,16 +152,27 @@ int survey_read_data(const struct context *context, struct survey *survey, struc
     for (const struct tree_node *entry = survey->catalog.entries.node.first;
          entry != NULL && rc == ERR_NONE; entry = entry->next)
         rc = add_database(survey, entry, err);
-    if (rc == ERR_NONE && !timeline_list_points(&survey->timeline))
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return rc;
 }
 
-/* @running is NULL unless the caller has read it. */
-static int read_app(const struct context *context, const char *app, struct desired *running,
-                    bool may_be_removed, struct survey *survey, struct err *err)
+static int list_points(struct survey *survey, struct err *err)
 {
-    int rc;
+    if (!timeline_list_points(&survey->timeline))
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return ERR_NONE;
+}
+
+int survey_read_data(const struct context *context, struct survey *survey, struct err *err)
+{
+    int rc = read_parts(context, survey, err);
+
+    return rc == ERR_NONE ? list_points(survey, err) : rc;
+}
+
+static void begin(const struct context *context, const char *app, struct desired *running,
+                  bool may_be_removed, struct survey *survey)
+{
+    struct err *err = &survey->parts_err;
 
     survey_free(survey);
     survey->app = app;
@@ -158,33 +180,47 @@ static int read_app(const struct context *context, const char *app, struct desir
     survey->desired =
         running != NULL ? desired_share(running) : fetch_desired(context, "/v1/files", NULL, err);
     if (survey->desired == NULL)
-        return err->code;
+        return;
     survey->is_removed = may_be_removed;
     for (size_t i = 0; i < survey->desired->workload_count; i++)
         if (strcmp(survey->desired->workloads[i].app, app) == 0)
             survey->is_removed = false;
-    rc = catalog_load(&survey->catalog, err);
-    if (rc == ERR_NONE)
-        rc = read_history(context, survey, err);
-    return rc == ERR_NONE ? survey_read_data(context, survey, err) : rc;
+    ask_for_releases(context, app, NULL, &survey->releases_call);
+    err->code = catalog_load(&survey->catalog, err);
+    if (err->code == ERR_NONE)
+        err->code = read_parts(context, survey, err);
+}
+
+void survey_begin(const struct context *context, const char *app, struct desired *running,
+                  struct survey *survey)
+{
+    begin(context, app, running, false, survey);
+}
+
+int survey_end(const struct context *context, struct survey *survey, struct err *err)
+{
+    bool has_asked_for_releases = survey->desired != NULL;
+
+    if (has_asked_for_releases && read_history(context, survey, err) != ERR_NONE)
+        return err->code;
+    if (survey->parts_err.code == ERR_NONE)
+        return list_points(survey, err);
+    *err = survey->parts_err;
+    return err->code;
 }
 
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err)
 {
-    return read_app(context, app, NULL, false, survey, err);
-}
-
-int survey_read_with(const struct context *context, const char *app, struct desired *running,
-                     struct survey *survey, struct err *err)
-{
-    return read_app(context, app, running, false, survey, err);
+    survey_begin(context, app, NULL, survey);
+    return survey_end(context, survey, err);
 }
 
 int survey_read_source(const struct context *context, const char *app, struct survey *survey,
                        struct err *err)
 {
-    return read_app(context, app, NULL, true, survey, err);
+    begin(context, app, NULL, true, survey);
+    return survey_end(context, survey, err);
 }
 
 void survey_free(struct survey *survey)
