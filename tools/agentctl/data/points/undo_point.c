@@ -17,15 +17,12 @@ static int run_keep_job(const struct context *context, const struct undo_point *
     return points_run_job(&aside, point->app, point->node, order, result, err);
 }
 
-/* Whether the node of @part can run the job. A restore must not need a card that has failed. */
-static bool can_keep(const struct context *context, const char *app, const struct part *part)
+/* A new server has nothing to keep. A restore must not need a card that has failed. */
+static bool needs_point(const struct context *context, const struct part *part)
 {
     const char *node = part->item.node;
-    json_t *states = points_ask_states(context, app, NULL);
-    bool is_able = answer_find_state(states, node).node != NULL;
 
-    json_decref(states);
-    return is_able && !data_has_disk_failure(context, node);
+    return node[0] != '\0' && !data_has_disk_failure(context, node);
 }
 
 int undo_point_keep_database(const struct context *context, const struct app_link *link,
@@ -36,13 +33,13 @@ int undo_point_keep_database(const struct context *context, const struct app_lin
     struct survey survey = {0};
     const struct part *part;
     json_t *result = NULL;
-    int rc = ERR_NONE;
+    int rc;
 
     *point = (struct undo_point){0};
     snprintf(point->app, sizeof point->app, "%s", link->app);
-    (void)survey_read(context, point->app, &survey, err); /* else the command itself fails */
-    part = timeline_find_part(&survey.timeline, name);
-    if (part != NULL && can_keep(context, point->app, part)) {
+    rc = survey_read(context, point->app, &survey, err);
+    part = rc == ERR_NONE ? timeline_find_part(&survey.timeline, name) : NULL;
+    if (part != NULL && needs_point(context, part)) {
         snprintf(point->node, sizeof point->node, "%s", part->item.node);
         if (!context->quiet)
             fprintf(stderr, "Keeping the present database of %s as a restore point\n", point->app);
