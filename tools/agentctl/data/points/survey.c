@@ -201,8 +201,10 @@ int survey_end(const struct context *context, struct survey *survey, struct err 
 {
     bool has_asked_for_releases = survey->desired != NULL;
 
-    if (has_asked_for_releases && read_history(context, survey, err) != ERR_NONE)
+    if (has_asked_for_releases && read_history(context, survey, err) != ERR_NONE) {
+        timeline_free(&survey->timeline); /* else its parts would seem to have no point */
         return err->code;
+    }
     if (survey->parts_err.code == ERR_NONE)
         return list_points(survey, err);
     *err = survey->parts_err;
