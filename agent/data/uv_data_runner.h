@@ -15,9 +15,9 @@ struct data_runner {
     struct folders *folders;
     struct copier *copier;
 
-    /* Both are NULL during shutdown. A deletion may take minutes, and no failover may wait for it.
-     */
-    struct worker *worker, *deleter;
+    /* Both are NULL during shutdown. */
+    struct worker *worker;
+    struct worker *deleter; /* a deletion may take minutes, and no failover may wait for it */
     uv_timer_t timer;
     struct data_machine machine; /* all zero until data_runner_enter */
 };

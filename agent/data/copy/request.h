@@ -79,10 +79,10 @@ struct copy_order {
 /* Whether @name is safe as one part of a path: a-z, A-Z, 0-9, '.', '_' and '-', not starting with
  * '.' or '-', and shorter than INSTANCE_MAX. */
 bool copy_name_valid(const char *name);
+const char *copy_staged_instance(const char *name); /* of INSTANCE or PREFIX_INSTANCE */
 
 /* Whether @source has one of the relative forms, which are all that a peer may ask for. */
 bool copy_source_shared(const char *source);
-const char *copy_staged_instance(const char *name); /* of INSTANCE or PREFIX_INSTANCE */
 bool copy_source_is_copy(const char *source);
 bool copy_source_is_current(const char *source);
 const char *copy_source_instance(const char *source); /* whose data folder it is, or NULL */
