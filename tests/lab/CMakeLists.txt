@@ -37,7 +37,7 @@ set_tests_properties(
   PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 set_tests_properties(lab.current lab.system lab.offsite_recover lab.restore_points
                      lab.restore_points_faults lab.undo lab.compose lab.compose_data
-                     lab.images_wordpress lab.image_updates
+                     lab.images_wordpress lab.image_updates lab.writes
                      PROPERTIES TIMEOUT 1800)
 
 # covey_whole_commands(NAME WORD): the test lab.NAME runs the cases that WORD stands for.

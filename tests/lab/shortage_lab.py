@@ -56,11 +56,14 @@ class Shortage(AppTest):
         self.assertTrue(pids)
         return pids
 
-    def set_default(self, old, new):
+    def edit_default(self, old, new):
         self.pull()
         text = (self.flock.desired / "cluster.yaml").read_text()
         self.assertIn(old, text)
-        self.flock.apply({"cluster.yaml": text.replace(old, new)})
+        return {"cluster.yaml": text.replace(old, new)}
+
+    def set_default(self, old, new):
+        self.flock.apply(self.edit_default(old, new))
 
 
 class CardTest(Shortage):

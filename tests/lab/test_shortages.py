@@ -147,7 +147,8 @@ class Card(CardTest):
         self.await_stop(pi)
         eventually(lambda: "its disk has too many files" in pi.text("status"), pi.headline)
         self.assertIn("../many\n", self.look("--inodes"))
-        self.set_default("    diskReserve: 1Gi\n", "")
+        # The cluster does not settle, because the other card is too small for a copy of these.
+        self.flock.push(self.edit_default("    diskReserve: 1Gi\n", ""))
         self.expect("guest", "/", "up")
 
 
