@@ -61,7 +61,8 @@ def copy_image(state: Path, result: str, parent: Path) -> Path:
     """Returns a new folder in @parent with the files that the kernel shows of an image."""
     copy = Path(tempfile.mkdtemp(dir=parent))
     lower = ":".join(map(str, [*list_folders(state, result), copy]))
-    run("unshare", "--mount", "sh", "-ec",
+    # Debian 13's mount would use fsconfig, which takes no value of more than 255 bytes.
+    run("env", "LIBMOUNT_FORCE_MOUNT2=always", "unshare", "--mount", "sh", "-ec",
         'mount -t overlay -o "lowerdir=$0" none /mnt; cp -a /mnt "$1.files"', lower, copy)
     return Path(f"{copy}.files")
 
