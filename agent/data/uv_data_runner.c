@@ -110,7 +110,7 @@ static int set_aside(void *io, const char *instance, data_done *done, void *cont
  * files is a second step, so that an operation with nothing to delete does not wait for others. */
 struct discard {
     const struct data_runner *runner;
-    const char *path, *staged, *instance;
+    const char *path, *staged;
     data_done *done;
     void *context;
     char renamed[INSTANCE_MAX]; /* as os_staged_discard has set it */
@@ -140,8 +140,9 @@ static void on_discarded(void *value)
 static int start_deletion(const struct discard *task, struct err *err)
 {
     const struct data_runner *runner = task->runner;
+    const char *instance = copy_staged_instance(task->staged);
     struct worker *deleter =
-        self_choose_worker(runner->self, task->instance, DISK_WORK_DELETE, runner->deleter);
+        self_choose_worker(runner->self, instance, DISK_WORK_DELETE, runner->deleter);
 
     return task_start(deleter, run_deletion, on_discarded, task, sizeof *task, err);
 }
@@ -169,7 +170,7 @@ static int discard(void *io, const char *path, const char *staged, data_done *do
                    struct err *err)
 {
     const char *instance = copy_staged_instance(staged);
-    const struct discard task = {io, path, staged, instance, done, .context = context};
+    const struct discard task = {io, path, staged, done, .context = context};
 
     if (path != NULL && copy_source_is_copy(path))
         return start_deletion(&task, err);
