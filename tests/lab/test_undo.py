@@ -2,15 +2,13 @@
 app's files are on pi1. The tests run in the order of their names."""
 
 import re
-import socket
-import socketserver
-import threading
 import time
 from pathlib import Path
 
 import flock
 from flock import eventually
 from points_lab import FIRST, PointsTest, advice, write
+from relay import Relay
 
 NOTES = "CREATE TABLE notes AS SELECT '%s'::text AS note;"
 CLIENT = """apiVersion: covey.dev/v1
@@ -25,21 +23,15 @@ LOGINS = {"admin": ("postgres", "app_shop"), "neighbour": ("postgres", "app_shop
           "report": ("postgres-for-shop", "any")}
 
 
-class TooSlow(socketserver.BaseRequestHandler):
-    """Passes each request on to an agent, except those that begin with the server's .slow."""
+class TooSlow(Relay):
+    """Answers the requests that begin with .slow as an agent does that has run out of time."""
 
-    def handle(self) -> None:
-        request = self.request.recv(65536)
-        if request.startswith(self.server.slow):
-            self.request.sendall(b"HTTP/1.1 504 Timeout\r\n\r\nit is too slow\n")
-            return
-        head, _, body = request.partition(b"\r\n\r\n")
-        missing = int(head.rpartition(b"Content-Length: ")[2]) - len(body)
-        rest = self.request.recv(missing, socket.MSG_WAITALL) if missing > 0 else b""
-        with socket.socket(socket.AF_UNIX) as agent, agent.makefile("rb") as answer:
-            agent.connect(str(self.server.agent))
-            agent.sendall(request + rest)
-            self.request.sendall(answer.read())
+    slow: bytes
+
+    def answer(self, head: bytes, body: bytes) -> bytes:
+        if head.startswith(self.slow):
+            return b"HTTP/1.1 504 Timeout\r\n\r\nit is too slow\n"
+        return super().answer(head, body)
 
 
 class Undo(PointsTest):
@@ -101,15 +93,11 @@ class Undo(PointsTest):
         copies.with_name("away").rename(copies)
 
     def test_2_nothing_is_replaced_while_the_agent_is_too_slow_for_a_point(self) -> None:
-        path = self.pi1.run / "relay.sock"
-        relay = self.enterContext(socketserver.ThreadingUnixStreamServer(str(path), TooSlow))
-        relay.agent = self.pi1.run / "agent.sock"
-        threading.Thread(target=relay.serve_forever, daemon=True).start()
-        self.addCleanup(relay.shutdown)
+        relay = self.enterContext(TooSlow(self.pi1))
         for slow in (b"GET /v1/releases", b"GET /v1/data", b"POST /v1/points"):
             relay.slow = slow
-            done = flock.run(flock.programs / "agentctl", "--socket", path, "db", "import", "shop",
-                             "--yes", input=NOTES % "imported", check=False)
+            done = flock.run(flock.programs / "agentctl", "--socket", relay.path, "db", "import",
+                             "shop", "--yes", input=NOTES % "imported", check=False)
             self.assertRegex(done.stderr, "nothing was replaced.*it is too slow")
             self.assertEqual(self.state(), ["b"] * 3)
 

@@ -1,13 +1,10 @@
 """The rig of test_whole_commands.py: what a row is, and how a command is stopped at a point."""
 
 import contextlib
-import http.client
 import json
 import os
 import shlex
 import signal
-import socket
-import socketserver
 import subprocess
 import threading
 from collections.abc import Callable
@@ -17,6 +14,7 @@ from typing import Any
 import flock
 from flock import eventually
 from link_lab import LinkTest
+from relay import Relay
 
 LONG_S = 180  # for a command, or for a start after a power cut
 Input = str | Callable[["Lab"], bytes]
@@ -66,41 +64,28 @@ class Row:
     without: dict[str, str] = field(default_factory=dict)  # cases that do not apply, and why
 
 
-class Exchange(socketserver.StreamRequestHandler):
-    def handle(self) -> None:
-        relay, line = self.server, self.rfile.readline()
-        headers = http.client.parse_headers(self.rfile)
-        body = self.rfile.read(int(headers.get("Content-Length", 0)))
-        is_post = line.startswith(b"POST ")
-        if relay.falls_silent and (is_post or relay.reached.is_set()):
-            relay.reached.set()
-            relay.released.wait()
-            return
-        head = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
-        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as agent:
-            agent.connect(str(relay.pi.run / "agent.sock"))
-            agent.sendall(line + head.encode() + b"\r\n" + body)
-            with agent.makefile("rb") as stream:
-                answer = stream.read()
-            if is_post:
-                relay.posts.append(json.loads(body) if body.startswith(b"{") else {})
-            if relay.check():
-                relay.released.wait()
-            self.wfile.write(answer)
-
-
-class Relay(socketserver.ThreadingUnixStreamServer):
-    """Stands between a command and its agent. With @falls_silent, it passes nothing on from the
+class HoldingRelay(Relay):
+    """Holds back each answer from @point on. With @falls_silent, it passes nothing on from the
     first request that would change something."""
 
     def __init__(self, lab: "Lab", pi: flock.Pi, point: Point | None, falls_silent: bool) -> None:
-        self.lab, self.pi, self.point, self.falls_silent = lab, pi, point, falls_silent
+        self.lab, self.point, self.falls_silent = lab, point, falls_silent
         self.posts: list[dict] = []  # the bodies of those that the agent has answered
         self.reached, self.released = threading.Event(), threading.Event()
-        self.path = lab.flock.run_folder / "relay.sock"
-        super().__init__(str(self.path), Exchange)
-        self.path.chmod(0o666)
-        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+        super().__init__(pi)
+
+    def answer(self, head: bytes, body: bytes) -> bytes:
+        is_post = head.startswith(b"POST ")
+        if self.falls_silent and (is_post or self.reached.is_set()):
+            self.reached.set()
+            self.released.wait()
+            return b""
+        answer = super().answer(head, body)
+        if is_post:
+            self.posts.append(json.loads(body) if body.startswith(b"{") else {})
+        if self.check():
+            self.released.wait()
+        return answer
 
     def check(self) -> bool:
         if not self.reached.is_set() and self.point and self.point.is_reached(self.lab):
@@ -109,9 +94,7 @@ class Relay(socketserver.ThreadingUnixStreamServer):
 
     def __exit__(self, *_: object) -> None:
         self.released.set()
-        self.shutdown()
-        self.server_close()
-        self.path.unlink()
+        super().__exit__()
 
 
 class Lab(LinkTest):
@@ -149,11 +132,13 @@ class Lab(LinkTest):
         eventually(lambda: all(map(rests, pis)),
                    lambda: [(pi.headline(), pi.pending()) for pi in pis], LONG_S)
 
-    def open_relay(self, row: Row, point: Point | None = None, falls_silent: bool = False) -> Relay:
-        self.relay = Relay(self, getattr(self, row.pi), point, falls_silent)
+    def open_relay(self, row: Row, point: Point | None = None,
+                   falls_silent: bool = False) -> HoldingRelay:
+        self.relay = HoldingRelay(self, getattr(self, row.pi), point, falls_silent)
         return self.relay
 
-    def start(self, row: Row, line: str = "", relay: Relay | None = None) -> subprocess.Popen:
+    def start(self, row: Row, line: str = "",
+              relay: HoldingRelay | None = None) -> subprocess.Popen:
         """Starts it as sshd does, in the network of its Pi, so that a power cut ends it."""
         pi, pipe = getattr(self, row.pi), subprocess.PIPE
         line = (line or row.command).format(**self.noted)
