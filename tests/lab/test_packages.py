@@ -166,6 +166,14 @@ class Packages(PackagesTest):
         self.flock.apply({"apps/a/server.yaml": None})
         self.assertEqual(self.pi1.state_of("server"), "installed")
 
+    def test_the_next_commit_brings_back_what_was_removed_by_hand(self):
+        self.publish("removed")
+        self.push("removed")
+        self.runs("removed")
+        self.pi1.sh("dpkg --remove removed")
+        self.flock.push({"README.md": "Another commit.\n"})
+        eventually(lambda: self.pi1.state_of("removed") == "installed", self.apt_log, 90)
+
     def test_a_program_of_a_vendor_is_installed_once_its_release_is_there(self):
         script = (flock.programs / "agent-software").read_text()
         version = re.search(r"victoria-logs:\*\)\s+version=\$\{version:-(.*?)\}", script)[1]

@@ -33,7 +33,28 @@ void installs_free(struct installs *installs)
     *installs = (struct installs){.queue = installs->queue};
 }
 
-int installs_set(struct installs *installs, const struct effect_prerequisites *needed)
+/* A check reads dpkg's whole database, and each push would make several for each list. */
+static bool is_still_installed(const struct install *install, uint64_t dpkg_stamp)
+{
+    bool was_installed = install->shown.state == PREREQUISITE_MET && !install->job.is_pending;
+    bool dpkg_knows_all = strstr(install->names, "vendor-") == NULL;
+
+    return was_installed && dpkg_knows_all && install->dpkg_stamp == dpkg_stamp;
+}
+
+static void queue_check(struct job_queue *queue, struct install *install, uint64_t dpkg_stamp)
+{
+    if (!install->job.is_running) {
+        install->job.kind = JOB_CHECK;
+        install->dpkg_stamp = dpkg_stamp;
+    }
+    install->job.is_pending = true;
+    install->job.due = MONO_ZERO;
+    job_queue_add(queue, &install->job);
+}
+
+int installs_set(struct installs *installs, const struct effect_prerequisites *needed,
+                 uint64_t dpkg_stamp)
 {
     struct installs next = {.queue = installs->queue,
                             .items = calloc(needed->count + 1, sizeof *next.items)};
@@ -47,17 +68,14 @@ int installs_set(struct installs *installs, const struct effect_prerequisites *n
         if (needed->items[i].packages == NULL)
             continue;
         *install = before != NULL ? *before : (struct install){.shown.key = needed->items[i].key};
-        if (!install->job.is_running)
-            install->job.kind = JOB_CHECK;
-        install->job.is_pending = true;
-        install->job.due = MONO_ZERO;
-        job_queue_add(next.queue, &install->job);
         install->names = join_names(needed->items[i].packages);
         next.count++;
         if (install->names == NULL) {
             installs_free(&next);
             return ERR_NOMEM;
         }
+        if (!is_still_installed(install, dpkg_stamp))
+            queue_check(next.queue, install, dpkg_stamp);
     }
     installs_free(installs);
     *installs = next;

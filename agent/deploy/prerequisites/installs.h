@@ -11,6 +11,7 @@ struct install {
     struct prerequisite shown;      /* for NODE_PREREQUISITE */
     char *names;                    /* separated by spaces */
     char failure[VALUE_REASON_MAX]; /* of the last attempt; "": none */
+    uint64_t dpkg_stamp;            /* as it was before the last check began */
 };
 
 struct installs { /* starts as {0}, but for the queue */
@@ -19,9 +20,11 @@ struct installs { /* starts as {0}, but for the queue */
     size_t count;
 };
 
-/* Replaces the lists with those among @needed, and checks all of them again. A running job goes on
- * if its list is still needed. Errors: ERR_NOMEM, which changes nothing. */
-int installs_set(struct installs *installs, const struct effect_prerequisites *needed);
+/* Replaces the lists with those among @needed, and checks them again. A running job goes on if its
+ * list is still needed. @dpkg_stamp changes whenever dpkg's database does, and until then an
+ * installed list gets no job. Errors: ERR_NOMEM, which changes nothing. */
+int installs_set(struct installs *installs, const struct effect_prerequisites *needed,
+                 uint64_t dpkg_stamp);
 void installs_free(struct installs *installs);
 
 /* Returns the list that @report is about, whose .shown may have changed. */

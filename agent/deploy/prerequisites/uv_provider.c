@@ -2,6 +2,8 @@
 
 #include "agent/deploy/prerequisites/uv_devices.h"
 #include "agent/deploy/prerequisites/uv_mounts.h"
+#include "agent/sys/os_file.h"
+#include "proto/base/id.h"
 
 #define SUBJECT "packages"
 
@@ -10,16 +12,22 @@ static void post_event(void *context, const struct node_event *event)
     queue_submit(((struct provider *)context)->queue, event);
 }
 
+static void report_state(struct provider *provider, const struct install *install)
+{
+    const struct node_event event = {.type = NODE_PREREQUISITE, .prerequisite = install->shown};
+
+    queue_submit(provider->queue, &event);
+}
+
 static void on_report(void *context, const struct job_report *report)
 {
     struct provider *provider = context;
     const struct install *install = installs_take_report(report);
-    const struct node_event event = {.type = NODE_PREREQUISITE, .prerequisite = install->shown};
 
     if (install->job.kind == JOB_INSTALL && report->word == JOB_READY)
         journal_report(provider->journal, EFFECT_INFO, SUBJECT, "installed: %.200s",
                        install->names);
-    queue_submit(provider->queue, &event);
+    report_state(provider, install);
     queue_trouble(provider->queue, SUBJECT, installs_failure(&provider->installs));
 }
 
@@ -34,6 +42,34 @@ static void on_start(void *context, struct queued_job *job)
         journal_report(provider->journal, EFFECT_INFO, SUBJECT, "installing: %.200s",
                        install->names);
     (void)uv_jobs_spawn(provider->jobs, job, args);
+}
+
+/* dpkg notes each step in the folder, and replaces the file when it has finished. */
+static uint64_t read_dpkg_stamp(void)
+{
+    static const char *const paths[] = {"/var/lib/dpkg/updates", "/var/lib/dpkg/status"};
+    uint64_t stamp = 0;
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        struct stat info;
+
+        if (os_stat(paths[i], &info) != 0)
+            continue;
+        stamp = hash64_mix(stamp, (uint64_t)info.st_ctim.tv_sec);
+        stamp = hash64_mix(stamp, (uint64_t)info.st_ctim.tv_nsec);
+    }
+    return stamp;
+}
+
+/* The core waits for the state of each list, and no job reports these. */
+static void report_installed(struct provider *provider)
+{
+    for (size_t i = 0; i < provider->installs.count; i++) {
+        const struct install *install = &provider->installs.items[i];
+
+        if (!install->job.is_pending)
+            report_state(provider, install);
+    }
 }
 
 void provider_set(struct provider *provider, const struct effect_prerequisites *needed)
@@ -55,9 +91,10 @@ void provider_set(struct provider *provider, const struct effect_prerequisites *
     provider->installs.queue = &provider->jobs->queue;
     provider->jobs->owners[JOB_CHECK] = provider->jobs->owners[JOB_INSTALL] =
         (struct job_owner){on_start, on_report, provider};
-    if (installs_set(&provider->installs, needed) != ERR_NONE)
+    if (installs_set(&provider->installs, needed, read_dpkg_stamp()) != ERR_NONE)
         journal_report(provider->journal, EFFECT_ERROR, SUBJECT,
                        "packages cannot be checked until the next commit: %s", err_text(ERR_NOMEM));
+    report_installed(provider);
     uv_jobs_wake(provider->jobs);
     queue_trouble(provider->queue, SUBJECT, installs_failure(&provider->installs));
 }

@@ -9,14 +9,20 @@
 #include "agent/deploy/prerequisites/installs.h"
 
 static const char *const first[] = {"a", "b", NULL}, *const second[] = {"c", NULL};
-static const struct effect_prerequisite items[] = {
-    {.key = 1, .packages = first}, {.key = 7, .mount = "/mnt"}, {.key = 2, .packages = second}};
+static const char *const foreign[] = {"c", "vendor-d", NULL};
+static const struct effect_prerequisite items[] = {{.key = 1, .packages = first},
+                                                   {.key = 7, .mount = "/mnt"},
+                                                   {.key = 2, .packages = second},
+                                                   {.key = 3, .packages = foreign}};
 static const mono_t now = {1000};
+
+static uint64_t dpkg_stamp;
 
 static void set(struct installs *installs, size_t from, size_t count)
 {
-    assert_int_equal(installs_set(installs, &(struct effect_prerequisites){items + from, count}),
-                     0);
+    const struct effect_prerequisites needed = {items + from, count};
+
+    assert_int_equal(installs_set(installs, &needed, dpkg_stamp), 0);
 }
 
 static struct job_queue queue;
@@ -107,12 +113,37 @@ static void a_commit_keeps_a_job_that_is_still_needed(void **state)
     installs_free(&installs);
 }
 
+static void an_installed_list_is_checked_again_once_dpkg_has_run(void **state)
+{
+    struct installs installs = {.queue = &queue};
+
+    (void)state;
+    queue = (struct job_queue){0};
+    set(&installs, 2, 2);
+    run(now, JOB_CHECK, "c", "ready");
+    run(now, JOB_CHECK, "c vendor-d", "ready");
+    set(&installs, 2, 2);
+    run(now, JOB_CHECK, "c vendor-d", "ready"); /* dpkg does not know that program */
+    assert_true(mono_is_never(find_deadline(now)));
+
+    dpkg_stamp++;
+    set(&installs, 2, 1);
+    run(now, JOB_CHECK, "c", "progress reading");
+    dpkg_stamp++; /* the running check may have missed this */
+    set(&installs, 2, 1);
+    run(now, JOB_CHECK, "c", "ready");
+    set(&installs, 2, 1);
+    assert_int_equal(run(now, JOB_CHECK, "c", "missing"), PREREQUISITE_INSTALLING);
+    installs_free(&installs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_checks_come_before_an_installation),
         cmocka_unit_test(a_failure_stays_visible_while_it_is_retried),
         cmocka_unit_test(a_commit_keeps_a_job_that_is_still_needed),
+        cmocka_unit_test(an_installed_list_is_checked_again_once_dpkg_has_run),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
