@@ -54,8 +54,7 @@ static int find_program(const char *name, const char *search, char path[PATH_MAX
                    name, search);
 }
 
-/* ---- In the child: only async-signal-safe calls, other threads may have held any lock. ---------
- */
+/* ---- In the child: only system calls, because it shares the memory of the other threads ---- */
 
 __attribute__((noreturn)) static void give_up(int report, enum step step)
 {
@@ -237,6 +236,27 @@ void child_reap(struct child *child, int *status)
         ;
 }
 
+/* fork would copy the page tables, which stops every thread, and each page that one of them writes
+ * afterwards would fault. The child of vfork shares the memory, so no handler may run in it before
+ * it has reset them. When it changes its user, the kernel denies that user ptrace on this memory.
+ * Returns -1 and errno after a failure. */
+static pid_t create_child(const struct child *child, const char *path, const char *const *env,
+                          const int files[3], int report)
+{
+    sigset_t all, before;
+    pid_t pid;
+
+    sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    /* NOLINTBEGIN(*vfork,*Vfork): posix_spawn can set neither the user nor the death signal */
+    pid = vfork();
+    if (pid == 0)
+        run_child(child, path, env, files, report);
+    /* NOLINTEND(*vfork,*Vfork) */
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return pid;
+}
+
 int child_spawn(struct child *child, const int files[3], struct err *err)
 {
     static const char *const plain[] = {("PATH=" CHILD_PATH), "LC_ALL=C.UTF-8", NULL};
@@ -251,13 +271,9 @@ int child_spawn(struct child *child, const int files[3], struct err *err)
         return rc;
     if (make_pipe(report) != 0)
         return err_errno(err, ERR_IO, errno, "cannot run %s: no pipe", spec->argv[0]);
-    child->pid = fork();
-    if (child->pid == 0)
-        run_child(child, path, spec->env != NULL ? spec->env : plain, files, report[1]);
+    child->pid = create_child(child, path, spec->env != NULL ? spec->env : plain, files, report[1]);
     if (child->pid < 0)
         rc = err_errno(err, ERR_IO, errno, "cannot run %s", spec->argv[0]);
-    else if (!child->inherit)
-        (void)setpgid(child->pid, child->pid); /* whoever of the two comes first */
     close(report[1]);
     if (rc == ERR_NONE)
         rc = await_exec(child, report[0], err);

@@ -95,6 +95,22 @@ static void files_and_signals_are_not_inherited(void **state)
     close(leak);
 }
 
+static void the_caller_keeps_its_signals(void **state)
+{
+    static const char *const argv[] = {"true", NULL};
+    struct child_spec spec = shell(argv);
+    struct child_result result;
+    sigset_t blocked;
+    (void)state;
+
+    assert_true(signal(SIGUSR1, SIG_IGN) != SIG_ERR);
+    assert_int_equal(child_run(&spec, &result, NULL), ERR_NONE);
+    assert_true(signal(SIGUSR1, SIG_DFL) == SIG_IGN);
+    assert_int_equal(sigprocmask(SIG_SETMASK, NULL, &blocked), 0);
+    assert_false(sigismember(&blocked, SIGTERM));
+    child_result_free(&result);
+}
+
 /* Reads the process ids, one a line, and waits until none of them runs any more: a killed process
  * needs a moment. */
 static void assert_all_gone(const char *pids)
@@ -296,6 +312,7 @@ int main(void)
         cmocka_unit_test(input_goes_in_and_output_comes_back),
         cmocka_unit_test(environment_holds_nothing_of_ours),
         cmocka_unit_test(files_and_signals_are_not_inherited),
+        cmocka_unit_test(the_caller_keeps_its_signals),
         cmocka_unit_test(time_limit_ends_the_whole_group),
         cmocka_unit_test(descendant_that_keeps_the_pipes_does_not_hold_up_the_end),
         cmocka_unit_test(program_that_reads_nothing_is_no_error),
