@@ -269,6 +269,19 @@ bool answer_has_disk_failure(const json_t *status, const char *node)
     return false;
 }
 
+/* ---- objects ---- */
+
+bool answer_next_object(const json_t *objects, struct answer_object *object)
+{
+    const json_t *json = json_array_get(json_object_get(objects, "items"), object->next);
+
+    *object = (struct answer_object){.next = object->next + 1,
+                                     .name = member_string(json, "name"),
+                                     .is_off = member_integer(json, "replicas") == 0,
+                                     .files = json_object_get(json, "files")};
+    return json != NULL;
+}
+
 /* ---- members ---- */
 
 static struct debian read_system(const json_t *owner)

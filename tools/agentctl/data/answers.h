@@ -117,6 +117,17 @@ bool answer_lacks_first_commit(const json_t *status);
 /* Whether the card of @node has a problem other than being full. */
 bool answer_has_disk_failure(const json_t *status, const char *node);
 
+/* ---- GET /v1/objects?kind=Workload ---- */
+
+struct answer_object {
+    size_t next;
+    const char *name;
+    bool is_off;
+    const json_t *files; /* their paths; NULL: the agent does not say */
+};
+
+bool answer_next_object(const json_t *objects, struct answer_object *object);
+
 /* ---- GET /v1/members or the nodes of the status, and the .data_format of a listing's item ---- */
 
 struct answer_member {

@@ -42,6 +42,9 @@ void data_warn_downtime(const struct context *context);
  * the item @name, or with NULL every item, is settled. */
 int data_fetch_settled(const struct context *context, const char *name, struct listing *list,
                        struct err *err);
+/* The same for every item. The list has the restore points of @app too. */
+int data_fetch_settled_with_points(const struct context *context, const char *app,
+                                   struct listing *list, struct err *err);
 
 /* ---- install.c ---- */
 

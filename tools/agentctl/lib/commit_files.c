@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 static void add_file(struct commit_files *files, const char *path, const char *data, size_t size)
@@ -74,10 +75,9 @@ int parse_commit_files(json_t *document, struct desired **desired, struct err *e
     return rc;
 }
 
-struct desired *fetch_desired(const struct context *context, const char *path, json_t **document,
-                              struct err *err)
+struct desired *commit_files_end(struct client_call *call, json_t **document, struct err *err)
 {
-    json_t *files = client_get(context, path, err);
+    json_t *files = client_end_get(call, err);
     struct desired *desired = NULL;
 
     if (files != NULL)
@@ -89,14 +89,39 @@ struct desired *fetch_desired(const struct context *context, const char *path, j
     return desired;
 }
 
+struct desired *fetch_desired(const struct context *context, const char *path, json_t **document,
+                              struct err *err)
+{
+    struct client_call call;
+
+    client_begin_get(context, path, &call);
+    return commit_files_end(&call, document, err);
+}
+
+void commit_files_begin_for_app(const struct context *context, const char *app,
+                                struct client_call *call)
+{
+    char path[sizeof "/v1/files?app=" + NODE_NAME_MAX] = "/v1/files";
+
+    if (app != NULL && name_valid(app))
+        text_join(path, sizeof path, "?", "app=%s", app);
+    client_begin_get(context, path, call);
+}
+
 /* The part is not valid without the other apps if it uses a secret of theirs. */
+struct desired *commit_files_end_for_app(const struct context *context, struct client_call *call,
+                                         struct err *err)
+{
+    struct desired *part = commit_files_end(call, NULL, NULL);
+
+    return part != NULL ? part : fetch_desired(context, "/v1/files", NULL, err);
+}
+
 struct desired *commit_files_fetch_for_app(const struct context *context, const char *app,
                                            struct err *err)
 {
-    char path[sizeof "/v1/files?app=" + NODE_NAME_MAX];
-    struct desired *part;
+    struct client_call call;
 
-    snprintf(path, sizeof path, "/v1/files?app=%s", app);
-    part = name_valid(app) ? fetch_desired(context, path, NULL, NULL) : NULL;
-    return part != NULL ? part : fetch_desired(context, "/v1/files", NULL, err);
+    commit_files_begin_for_app(context, app, &call);
+    return commit_files_end_for_app(context, &call, err);
 }

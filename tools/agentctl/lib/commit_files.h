@@ -22,11 +22,21 @@ struct commit_files {
 int commit_files_read(json_t *document, struct commit_files *files, struct err *err);
 void commit_files_free(struct commit_files *files);
 
+struct client_call;
 struct context;
 
 /* The running state, from which the pushed apps that @app does not need may be left out. Returns
  * NULL and @err after a failure. */
 struct desired *commit_files_fetch_for_app(const struct context *context, const char *app,
                                            struct err *err);
+
+/* The same in two steps, as with client_begin_get. */
+void commit_files_begin_for_app(const struct context *context, const char *app,
+                                struct client_call *call);
+struct desired *commit_files_end_for_app(const struct context *context, struct client_call *call,
+                                         struct err *err);
+
+/* As fetch_desired, for a @call that has begun. */
+struct desired *commit_files_end(struct client_call *call, json_t **document, struct err *err);
 
 #endif

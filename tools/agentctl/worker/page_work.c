@@ -116,7 +116,7 @@ int page_work(const struct context *context, const char *id, json_t *order)
         return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     lines = json_array();
     part = commit_files_fetch_for_app(context, app, NULL);
-    survey_begin(context, app, part, &survey);
+    survey_begin(context, app, (struct survey_known){.running = part}, &survey);
     rc = survey_end(context, &survey, &err);
     desired_free(part);
     add_releases(lines, &survey.timeline);

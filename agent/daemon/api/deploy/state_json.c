@@ -22,6 +22,15 @@ static json_t *object_json(const char *kind, const char *app, const char *name, 
                      file, "line", line);
 }
 
+static json_t *list_files(const struct desired_workload *w)
+{
+    json_t *paths = json_array();
+
+    for (size_t i = 0; i < w->file_count; i++)
+        json_array_append_new(paths, json_string(w->files[i].path));
+    return paths;
+}
+
 static void add_workloads(json_t *items, const struct desired *d)
 {
     for (size_t i = 0; i < d->workload_count; i++) {
@@ -36,6 +45,7 @@ static void add_workloads(json_t *items, const struct desired *d)
                             json_integer(w->pair != NULL && w->replicas > 0 ? 2 : w->replicas));
         json_object_set_new(o, "command", texts_json(w->command));
         json_object_set_new(o, "dependsOn", texts_json(w->depends_on));
+        json_object_set_new(o, "files", list_files(w));
         if (w->cron)
             json_object_set_new(o, "schedule", json_string(w->schedule.expression));
         if (w->cron && w->schedule.suspend)

@@ -310,7 +310,7 @@ static int exchange_streams(struct client *c, json_t **answer, struct err *err)
 static int choose_pause(const struct client *c, const json_t *answer, int last_ms)
 {
     int most_ms = c->is_raw ? TERMINAL_PAUSE_MAX_MS : PAUSE_MAX_MS;
-    int longer_ms = last_ms + last_ms / 4 + 2; /* so that the end of a short command is seen soon */
+    int longer_ms = last_ms + last_ms / 8 + 2; /* so that the end of a short command is seen soon */
 
     if (member_integer(answer, "written") > 0 || json_object_get(answer, "stdout") != NULL ||
         json_object_get(answer, "stderr") != NULL)

@@ -139,25 +139,24 @@ static int cmd_db(const struct context *context, int argc, char **argv)
     struct err err;
     int status, rc;
 
+    if (lists)
+        return db_list(context);
     if (argc == 3 && (strcmp(argv[0], "import") == 0 || strcmp(argv[0], "export") == 0))
         return usage("db", "takes no file's name: write import APP < FILE, or export APP > FILE, "
                            "in PowerShell inside cmd /c");
-    if (!lists && (verb == NULL || argc - 2 > verb->arguments_max))
+    if (verb == NULL || argc - 2 > verb->arguments_max)
         return usage("db",
                      "needs list, or else open, export, import, unlink or remove, and then an app");
     if (text_equals(argv[0], "unlink"))
         branch_take_remote_commits(context);
     repository->files = json_object();
-    repository->desired = fetch_desired(context, "/v1/files?rev=branch", &repository->before, &err);
+    repository->desired = fetch_desired(context, DB_BRANCH_PATH, &repository->before, &err);
     rc = repository->desired != NULL ? catalog_load(&call.catalog, &err) : err.code;
-    if (rc == ERR_NONE && !lists) {
+    if (rc == ERR_NONE) {
         call.arguments = argv + 2;
         rc = find_link(&call, argv[1], &err);
     }
-    if (rc != ERR_NONE)
-        status = fail(&err);
-    else
-        status = lists ? db_list(context, &call.catalog, repository) : verb->run(&call);
+    status = rc == ERR_NONE ? verb->run(&call) : fail(&err);
     catalog_free(&call.catalog);
     desired_free(repository->desired);
     json_decref(repository->before);

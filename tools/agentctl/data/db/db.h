@@ -5,6 +5,8 @@
 #include "tools/agentctl/apps/catalog/link.h"
 #include "tools/agentctl/lib/agentctl.h"
 
+#define DB_BRANCH_PATH "/v1/files?rev=branch"
+
 struct db_script {
     const char *verb;
     char *const *arguments; /* after the app's name; NULL-terminated, or NULL */
@@ -26,8 +28,7 @@ int db_try_script(const struct context *context, const struct app_link *link,
 void db_name_dump(const struct app_link *link, const struct listing_entry *copy, struct text *path);
 
 /* list.c: prints what the servers hold. Returns the exit status. */
-int db_list(const struct context *context, const struct catalog *catalog,
-            const struct link_repository *repository);
+int db_list(const struct context *context);
 
 /* Sets *@exists to whether the server has a database of the app, linked or not. Likewise. */
 int db_check_exists(const struct context *context, const struct app_link *link, bool *exists);

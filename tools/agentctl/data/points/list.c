@@ -335,7 +335,7 @@ static int read_former(const struct context *context, struct listed *listed, str
     return ERR_NONE;
 }
 
-int points_list(const struct context *context, const char *app, struct desired *running,
+int points_list(const struct context *context, const char *app, struct survey_known known,
                 bool shows_all)
 {
     struct listed listed = {.shows_all = shows_all};
@@ -343,7 +343,7 @@ int points_list(const struct context *context, const char *app, struct desired *
     struct err err;
     int rc;
 
-    survey_begin(context, app, running, &listed.own);
+    survey_begin(context, app, known, &listed.own);
     read_spans(context, timeline);
     rc = survey_end(context, &listed.own, &err);
     if (rc == ERR_NONE && timeline->part_count == 0 && timeline->count == 0)

@@ -25,6 +25,11 @@ struct survey { /* what the cluster has of one app; begins as {0} */
     struct err parts_err;
 };
 
+struct survey_known { /* what the caller has just read; each may be NULL */
+    struct desired *running;
+    const struct listing *list; /* with the app's points */
+};
+
 /* Replaces @survey. Free it after a failure too. */
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err);
@@ -32,9 +37,9 @@ int survey_read(const struct context *context, const char *app, struct survey *s
  * there are backups. */
 int survey_read_source(const struct context *context, const char *app, struct survey *survey,
                        struct err *err);
-/* survey_read in two steps, with the @running state that the caller has just read, unless that is
- * NULL. Between them the timeline has only its parts, and the agent reads the releases. */
-void survey_begin(const struct context *context, const char *app, struct desired *running,
+/* survey_read in two steps. Between them the timeline has only its parts, and the agent reads the
+ * releases. */
+void survey_begin(const struct context *context, const char *app, struct survey_known known,
                   struct survey *survey);
 int survey_end(const struct context *context, struct survey *survey, struct err *err);
 /* Reads only the folders and copies again, which costs the agent much less. */
@@ -89,7 +94,7 @@ int points_cancel(const struct context *context, const char *app, bool is_forced
 
 int points_create(const struct context *context, const char *app); /* create.c */
 /* list.c: without @shows_all, the table has only the newest few of each kind. */
-int points_list(const struct context *context, const char *app, struct desired *running,
+int points_list(const struct context *context, const char *app, struct survey_known known,
                 bool shows_all);
 /* start.c: waits for @app after the job of @order has ended with @result. */
 int points_await_start(const struct context *context, const char *app,

@@ -141,12 +141,26 @@ static int read_history(const struct context *context, struct survey *survey, st
     return ERR_NONE;
 }
 
-static int read_parts(const struct context *context, struct survey *survey, struct err *err)
+static int read_list(const struct context *context, const struct listing *known,
+                     struct survey *survey, struct err *err)
+{
+    struct listing_item *stored = &survey->timeline.stored;
+
+    if (known == NULL)
+        return stored_points_fetch(context, survey->app, &survey->list, stored, err);
+    if (!listing_read(known->json, &survey->list))
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    *stored = stored_points_find(&survey->list, survey->app);
+    return ERR_NONE;
+}
+
+static int read_parts(const struct context *context, const struct listing *known,
+                      struct survey *survey, struct err *err)
 {
     int rc;
 
     timeline_free(&survey->timeline);
-    rc = stored_points_fetch(context, survey->app, &survey->list, &survey->timeline.stored, err);
+    rc = read_list(context, known, survey, err);
     if (rc == ERR_NONE)
         rc = add_folders(survey, err);
     for (const struct tree_node *entry = survey->catalog.entries.node.first;
@@ -164,12 +178,12 @@ static int list_points(struct survey *survey, struct err *err)
 
 int survey_read_data(const struct context *context, struct survey *survey, struct err *err)
 {
-    int rc = read_parts(context, survey, err);
+    int rc = read_parts(context, NULL, survey, err);
 
     return rc == ERR_NONE ? list_points(survey, err) : rc;
 }
 
-static void begin(const struct context *context, const char *app, struct desired *running,
+static void begin(const struct context *context, const char *app, struct survey_known known,
                   bool may_be_removed, struct survey *survey)
 {
     struct err *err = &survey->parts_err;
@@ -177,8 +191,8 @@ static void begin(const struct context *context, const char *app, struct desired
     survey_free(survey);
     survey->app = app;
     snprintf(survey->stored_name, sizeof survey->stored_name, "%s" POINTS_SUFFIX, app);
-    survey->desired =
-        running != NULL ? desired_share(running) : fetch_desired(context, "/v1/files", NULL, err);
+    survey->desired = known.running != NULL ? desired_share(known.running)
+                                            : fetch_desired(context, "/v1/files", NULL, err);
     if (survey->desired == NULL)
         return;
     survey->is_removed = may_be_removed;
@@ -188,13 +202,13 @@ static void begin(const struct context *context, const char *app, struct desired
     ask_for_releases(context, app, NULL, &survey->releases_call);
     err->code = catalog_load(&survey->catalog, err);
     if (err->code == ERR_NONE)
-        err->code = read_parts(context, survey, err);
+        err->code = read_parts(context, known.list, survey, err);
 }
 
-void survey_begin(const struct context *context, const char *app, struct desired *running,
+void survey_begin(const struct context *context, const char *app, struct survey_known known,
                   struct survey *survey)
 {
-    begin(context, app, running, false, survey);
+    begin(context, app, known, false, survey);
 }
 
 int survey_end(const struct context *context, struct survey *survey, struct err *err)
@@ -214,14 +228,14 @@ int survey_end(const struct context *context, struct survey *survey, struct err 
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err)
 {
-    survey_begin(context, app, NULL, survey);
+    survey_begin(context, app, (struct survey_known){0}, survey);
     return survey_end(context, survey, err);
 }
 
 int survey_read_source(const struct context *context, const char *app, struct survey *survey,
                        struct err *err)
 {
-    begin(context, app, NULL, true, survey);
+    begin(context, app, (struct survey_known){0}, true, survey);
     return survey_end(context, survey, err);
 }
 

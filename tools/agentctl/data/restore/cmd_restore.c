@@ -15,13 +15,20 @@
 
 /* ---- orders about the data of this cluster ---- */
 
+static bool lists_an_app(const struct order *order)
+{
+    return order->kind == ORDER_LIST && order->name != NULL && name_valid(order->name);
+}
+
 static int list_choices(const struct restore_call *call)
 {
+    const struct survey_known known = {call->desired,
+                                       lists_an_app(call->order) ? &call->list : NULL};
     const char *name = call->order->name;
 
     /* Another app may have a workload with the name of a limited key's app. */
     if (route_has_points(&call->facts) || !limited_key_may_read(call->context, name))
-        return points_list(call->context, name, call->desired, call->order->is_for_all);
+        return points_list(call->context, name, known, call->order->is_for_all);
     return data_list(call->context, name);
 }
 
@@ -131,23 +138,45 @@ static int run_with_list(struct restore_call *call)
     }
 }
 
+/* The agent reads the files while the nodes list their data. */
+static int read_for_list(struct restore_call *call, struct err *err)
+{
+    const char *app = call->order->name;
+    struct client_call files;
+
+    commit_files_begin_for_app(call->context, app, &files);
+    if (data_fetch_settled_with_points(call->context, app, &call->list, err) != ERR_NONE) {
+        json_decref(client_end_get(&files, NULL));
+        return err->code;
+    }
+    call->desired = commit_files_end_for_app(call->context, &files, err);
+    return call->desired != NULL ? ERR_NONE : err->code;
+}
+
+static int read_whole(struct restore_call *call, struct err *err)
+{
+    const struct order *order = call->order;
+    bool chooses_node = order->kind != ORDER_CANCEL && order->kind != ORDER_VERIFY &&
+                        order->kind != ORDER_ACCEPT_LOSS;
+    int rc = chooses_node ? data_fetch_settled(call->context, NULL, &call->list, err)
+                          : client_get_data(call->context, "/v1/data?all=1", &call->list, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    call->desired = fetch_desired(call->context, "/v1/files", NULL, err);
+    return call->desired != NULL ? ERR_NONE : err->code;
+}
+
 static int read_and_run(const struct context *context, const struct order *order)
 {
     struct restore_call call = {.context = context, .order = order};
-    bool chooses_node = order->kind != ORDER_CANCEL && order->kind != ORDER_VERIFY &&
-                        order->kind != ORDER_ACCEPT_LOSS;
     struct err err;
     int status, rc = data_await_first_commit(context, &err);
 
     if (rc == ERR_NONE)
-        rc = chooses_node ? data_fetch_settled(context, NULL, &call.list, &err)
-                          : client_get_data(context, "/v1/data?all=1", &call.list, &err);
-    if (rc == ERR_NONE && order->kind == ORDER_LIST && order->name != NULL)
-        call.desired = commit_files_fetch_for_app(context, order->name, &err);
-    else if (rc == ERR_NONE)
-        call.desired = fetch_desired(context, "/v1/files", NULL, &err);
+        rc = lists_an_app(order) ? read_for_list(&call, &err) : read_whole(&call, &err);
     call.facts = (struct route_facts){order, call.desired, &call.list};
-    status = call.desired != NULL ? run_with_list(&call) : fail(&err);
+    status = rc == ERR_NONE ? run_with_list(&call) : fail(&err);
     desired_free(call.desired);
     listing_free(&call.list);
     return status;
