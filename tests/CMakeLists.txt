@@ -31,8 +31,8 @@ function(covey_machine_test name)
 endfunction()
 
 # Seconds until ctest ends a test. This limit only catches hangs, so it is far above the
-# usual duration. LIMIT_S in lab/flock.py is a little lower.
-set(COVEY_TEST_TIMEOUT 600)
+# 10 minutes that a journey can take beside others. LIMIT_S in lab/flock.py is a little lower.
+set(COVEY_TEST_TIMEOUT 1800)
 
 add_subdirectory(unit)
 add_subdirectory(lab)

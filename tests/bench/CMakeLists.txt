@@ -32,7 +32,7 @@ add_test(NAME bench.data_current
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --current --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.data_behind
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --behind --smoke --build ${CMAKE_BINARY_DIR})
-set_tests_properties(bench.data_behind PROPERTIES LABELS bench TIMEOUT 1800)
+set_tests_properties(bench.data_behind PROPERTIES LABELS bench TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME bench.data_disk
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/data --disk --smoke --build ${CMAKE_BINARY_DIR})
 add_test(NAME bench.data_delay

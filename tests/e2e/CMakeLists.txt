@@ -16,7 +16,7 @@ set_tests_properties(e2e.live PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_TIMEOUT
 # The view of one app, on a bootstrapped cluster.
 add_test(NAME e2e.app_view
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_app_view.py $<TARGET_FILE_DIR:agentd>)
-set_tests_properties(e2e.app_view PROPERTIES LABELS e2e TIMEOUT 1200
+set_tests_properties(e2e.app_view PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_TIMEOUT}
                      ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
 
 # A device that has signed in does an app's daily work, at a phone's width.
@@ -24,7 +24,7 @@ add_test(NAME e2e.page_actions
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_page_actions.py $<TARGET_FILE_DIR:agentd>)
 add_test(NAME e2e.page_add_app
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_page_add_app.py $<TARGET_FILE_DIR:agentd>)
-set_tests_properties(e2e.page_actions e2e.page_add_app PROPERTIES LABELS e2e TIMEOUT 1200
+set_tests_properties(e2e.page_actions e2e.page_add_app PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_TIMEOUT}
                      ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
 
 # The demonstration with everything that watches it.
@@ -39,7 +39,8 @@ add_test(NAME e2e.tutorial_connected
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_tutorial_connected.py ${CMAKE_BINARY_DIR})
 add_test(NAME e2e.guides
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_guides.py ${CMAKE_BINARY_DIR})
-set_tests_properties(e2e.guides e2e.tutorial e2e.tutorial_connected PROPERTIES LABELS "e2e;long" TIMEOUT 1800
+set_tests_properties(e2e.guides e2e.tutorial e2e.tutorial_connected PROPERTIES LABELS "e2e;long"
+                     TIMEOUT ${COVEY_TEST_TIMEOUT}
                      ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 covey_schedule()

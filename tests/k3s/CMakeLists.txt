@@ -5,7 +5,7 @@ foreach(subject IN ITEMS stand_in k3s bare before move objects picture servers s
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs.sh
                    ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_${subject}.py
                    $<TARGET_FILE_DIR:agentd>)
-  set_tests_properties(k3s.${subject} PROPERTIES LABELS k3s TIMEOUT 1200
+  set_tests_properties(k3s.${subject} PROPERTIES LABELS k3s TIMEOUT ${COVEY_TEST_TIMEOUT}
                        ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
 endforeach()
 

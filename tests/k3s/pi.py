@@ -18,7 +18,6 @@ from release import VERSION, write_release  # noqa: E402
 
 GONE_S = 20
 START_S = 240  # for k3s, Helm or a pod; a server, an agent and their pods take 25 s when idle
-flock.LIMIT_S = 1180  # below the TIMEOUT in CMakeLists.txt
 
 
 class K3sPi(flock.Pi):

@@ -34,11 +34,7 @@ set_tests_properties(
   lab.going_back lab.links_older lab.log_archive_update lab.offsite_older lab.older_cluster lab.openings
   lab.openings_compose lab.openings_ports lab.restore_beside_older lab.restore_points_older lab.revisions_upgrade
   lab.container_upgrade lab.home_assistant lab.watcher_older lab.default_copies_older
-  PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-set_tests_properties(lab.current lab.system lab.offsite_recover lab.restore_points
-                     lab.restore_points_faults lab.undo lab.compose lab.compose_data
-                     lab.images_wordpress lab.image_updates lab.writes
-                     PROPERTIES TIMEOUT 1800)
+  PROPERTIES LABELS "lab;long")
 
 # covey_whole_commands(NAME WORD): the test lab.NAME runs the cases that WORD stands for.
 function(covey_whole_commands name word)

@@ -34,7 +34,7 @@ LAB = ROOT / "provisioning/lab.sh"
 ADDRESS = {"ap": "10.77.0.1", "pi1": "10.77.0.11", "pi2": "10.77.0.12", "pi3": "10.77.0.13",
            "client": "10.77.0.100"}
 PORT = 8801
-LIMIT_S = 580  # of a whole program, so that it ends in order before ctest ends it
+LIMIT_S = 1780  # of a whole program, so that it ends in order before ctest ends it
 LOG_LINES = 40
 # Below /tmp, a workload's private /tmp would hide what it can see in /var/lib/covey.
 STATE_PARENT = "/srv"

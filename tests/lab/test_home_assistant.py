@@ -110,5 +110,4 @@ class HomeAssistant(NetworkTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1700  # below its TIMEOUT in CMakeLists.txt
     flock.main()

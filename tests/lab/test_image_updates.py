@@ -378,5 +378,4 @@ class Newer(UpdateTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1700
     flock.main()

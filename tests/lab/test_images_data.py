@@ -218,5 +218,4 @@ class Fire(ImageTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1700
     flock.main()

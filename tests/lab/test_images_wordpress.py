@@ -171,5 +171,4 @@ class WordPress(ImageTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1700
     flock.main()

@@ -177,5 +177,4 @@ class Faults(offsite_lab.OffsiteTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1180  # below its TIMEOUT in CMakeLists.txt
     flock.main()

@@ -116,5 +116,4 @@ class Recover(LinkTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1150  # a little below its TIMEOUT in CMakeLists.txt
     flock.main()

@@ -228,5 +228,4 @@ if __name__ == "__main__":
     if states.split() != ["installed"] * len(names):
         print("SKIP: the recipes' programs are missing: provisioning/packages.sh recipes")
         sys.exit(77)
-    flock.LIMIT_S = 1180  # below its TIMEOUT in CMakeLists.txt
     flock.main()

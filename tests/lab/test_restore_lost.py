@@ -55,5 +55,4 @@ class Lost(PointsTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 900
     flock.main()

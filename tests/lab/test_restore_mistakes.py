@@ -98,5 +98,4 @@ class Mistakes(PointsTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 900
     flock.main()

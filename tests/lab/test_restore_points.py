@@ -235,5 +235,4 @@ class Points(PointsTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1700
     flock.main()

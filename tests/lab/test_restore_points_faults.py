@@ -100,5 +100,4 @@ class Faults(PointsTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1700
     flock.main()

@@ -182,5 +182,4 @@ class Undo(PointsTest):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 900
     flock.main()
