@@ -55,16 +55,23 @@ const char *points_describe_reason(const struct timeline *timeline, const struct
     return precedes_update(timeline, point) ? "before an update" : words[point->reason];
 }
 
+/* Each row asks this of each copy, so only a label that contains the id is decoded. */
+static bool holds_point(const struct listing_entry *copy, const struct point *point)
+{
+    struct point_label label;
+
+    return copy->label != NULL && strstr(copy->label, point->id) != NULL &&
+           label_read(copy, &label) && strcmp(label.id, point->id) == 0;
+}
+
 static json_t *list_places(const struct timeline *timeline, const struct point *point)
 {
     json_t *places = json_array();
-    struct point_label label;
 
     if (point->label == NULL && point->copy != NULL)
         json_array_append_new(places, json_string(point->copy->node));
     for (const struct listing_entry *copy = timeline->stored.copies; copy; copy = copy->next)
-        if (point->label != NULL && !copy->damaged && label_read(copy, &label) &&
-            strcmp(label.id, point->id) == 0)
+        if (point->label != NULL && !copy->damaged && holds_point(copy, point))
             json_array_insert_new(places, 0, json_string(copy->node));
     for (size_t i = 0; i < json_array_size(timeline->snapshots); i++)
         if (strcmp(answer_read_snapshot(json_array_get(timeline->snapshots, i)).id, point->id) == 0)

@@ -21,7 +21,7 @@ struct survey { /* what the cluster has of one app; begins as {0} */
     struct catalog catalog;
     json_t *offsite; /* the index of the snapshots, or NULL */
     char stored_name[INSTANCE_MAX];
-    struct client_call releases_call; /* these two are for survey_end */
+    struct client_call releases_call, history_call; /* these three are for survey_end */
     struct err parts_err;
 };
 

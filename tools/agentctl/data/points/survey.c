@@ -122,7 +122,7 @@ int survey_read_releases(const struct context *context, const char *app, const c
 static int read_history(const struct context *context, struct survey *survey, struct err *err)
 {
     struct timeline *timeline = &survey->timeline;
-    json_t *history = client_get(context, "/v1/history?limit=200", err);
+    json_t *history = client_end_get(&survey->history_call, err);
     int rc;
 
     if (history == NULL) {
@@ -200,6 +200,7 @@ static void begin(const struct context *context, const char *app, struct survey_
         if (strcmp(survey->desired->workloads[i].app, app) == 0)
             survey->is_removed = false;
     ask_for_releases(context, app, NULL, &survey->releases_call);
+    client_begin_get(context, "/v1/history?limit=200", &survey->history_call);
     err->code = catalog_load(&survey->catalog, err);
     if (err->code == ERR_NONE)
         err->code = read_parts(context, known.list, survey, err);
