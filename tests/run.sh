@@ -197,7 +197,7 @@ mkdir -p "$results"
 case $mode in
 default) step "On two cores this takes about 6 minutes after the build. --ci and --all run more." ;;
 ci) step "The tests of CI. On two cores they take about 22 minutes, and twice that the first time." ;;
-all) step "All tests. On two cores they take 100 to 115 minutes, and 25 more the first time." ;;
+all) step "All tests. On two cores they take about two hours, and 25 minutes more the first time." ;;
 release) step "The tests for a release. On two cores they take several hours." ;;
 esac
 # shellcheck disable=SC2046 # one word each
