@@ -52,11 +52,12 @@ static bool has_line(void *context, const char *output, size_t size)
     return memchr(output, '\n', size) != NULL;
 }
 
-/* An empty record ends the @list. */
+/* An empty record ends the @list. mktree does not look for new packs, so it would miss the objects
+ * that git gc has packed since its start. */
 static int write_folder(struct editor *editor, const struct text *list, char tree[COMMIT_TEXT],
                         struct err *err)
 {
-    const struct git_call call = {.args = {"mktree", "-z", "--batch"}};
+    const struct git_call call = {.args = {"mktree", "-z", "--batch", "--missing"}};
     const struct child_question question = {.input = list->data,
                                             .input_size = list->size,
                                             .output_max = COMMIT_TEXT,
@@ -91,6 +92,25 @@ static int put_entry(struct editor *editor, const char *base, const char *path, 
     return rc;
 }
 
+/* All other entries are from the base, or have just been written. */
+static int check_given_object(struct editor *editor, const struct git_change *change,
+                              struct err *err)
+{
+    bool is_submodule = change->kind != NULL && text_ends_with(change->kind, " commit");
+    struct git_objects given = {0};
+    int rc;
+
+    if (change->tree == NULL || change->tree[0] == '\0' || is_submodule)
+        return ERR_NONE;
+    git_objects_add(&given, "%s", change->tree);
+    rc = git_reader_identify(&editor->reader, &given, err);
+    if (rc == ERR_NONE && given.items[0].type == GIT_MISSING)
+        rc = err_set(err, ERR_IO, "cannot write %s: the repository lacks its object %.10s",
+                     change->path, change->tree);
+    git_objects_free(&given);
+    return rc;
+}
+
 static int apply_change(struct editor *editor, const char *base, const struct git_change *change,
                         char id[COMMIT_TEXT], struct err *err)
 {
@@ -102,6 +122,8 @@ static int apply_change(struct editor *editor, const char *base, const struct gi
     int rc = n > 0 && (size_t)n < sizeof path ? ERR_NONE
                                               : err_set(err, ERR_LIMIT, "the path is too long");
 
+    if (rc == ERR_NONE)
+        rc = check_given_object(editor, change, err);
     if (change->kind != NULL)
         mode = change->kind;
     snprintf(id, COMMIT_TEXT, "%s", change->tree != NULL ? change->tree : "");
