@@ -103,7 +103,7 @@ void commit_files_begin_for_app(const struct context *context, const char *app,
 {
     char path[sizeof "/v1/files?app=" + NODE_NAME_MAX] = "/v1/files";
 
-    if (app != NULL && name_valid(app))
+    if (name_valid(app))
         text_join(path, sizeof path, "?", "app=%s", app);
     client_begin_get(context, path, call);
 }

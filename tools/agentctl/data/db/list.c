@@ -34,7 +34,7 @@ static bool await_branch(const struct context *context, struct databases *list)
         return branch->desired != NULL;
     list->has_awaited_branch = true;
     branch->desired = commit_files_end(&list->branch_call, &branch->before, &list->branch_err);
-    /* After slow servers, the agent has given up on a reader that seemed idle. */
+    /* If the servers took long, the agent has closed that connection as idle. */
     if (branch->before == NULL)
         branch->desired =
             fetch_desired(context, DB_BRANCH_PATH, &branch->before, &list->branch_err);
